@@ -87,7 +87,8 @@ class RunViewer extends HTMLElement {
     };
     this.controls = new Controls(view, this.frame);
     const fullWindow = new FullWindow(this);
-    this.controls.element.append(fullWindow.button);
+    // VS Code's page is as tall as the whole notebook, so a dialog would open out of sight.
+    if (!document.body.matches("[class*=vscode-]")) this.controls.element.append(fullWindow.button);
     fill(
       this.frame,
       // A card states the failure itself.

@@ -4,7 +4,7 @@
   // The script is normally inside its figure. Some editors, such as VS Code, insert the HTML and then run a copy of the
   // script, which they append after the whole output.
   const script = document.currentScript;
-  const figure = script.closest("figure") ?? script.parentNode.querySelector("figure.lab-st");
+  const figure = script.closest("figure") ?? script.parentNode.querySelector("figure.lab-st:not([data-live]):has(.lab-st-data)");
 
   // ---- Input data ----
 
