@@ -27,8 +27,8 @@ THEMES = {
     "light": ("#ffffff", "#3b3b3b", "#3b3b3b", "#0000001f", "#005fb8"),
 }
 # The Jupyter extension loads these light colors of ipywidgets under any theme. Without it, they are undefined.
-JUPYTER_COLORS = """:root { --jp-ui-font-color1: rgba(0, 0, 0, .8); --jp-layout-color0: white; --jp-layout-color1: white;
-    --jp-layout-color2: #eee; --jp-border-color1: #9e9e9e }"""
+JUPYTER_COLORS = """:root { --jp-ui-font-color1: rgba(0, 0, 0, .8); --jp-layout-color0: white;
+    --jp-layout-color1: white; --jp-layout-color2: #eee; --jp-border-color1: #9e9e9e }"""
 MIN_CONTRAST = 4.5  # WCAG 2.2, criterion 1.4.3, requires this ratio for text.
 
 SHOW = """([name, html]) => {
@@ -54,11 +54,11 @@ FAINT_TEXTS = """minimum => {
     function* faint(element, behind) {
         const style = getComputedStyle(element);
         const layers = [...behind, style.backgroundColor];
-        const text = [...element.childNodes].filter(node => node instanceof Text).map(node => node.data).join("").trim();
+        const text = [...element.childNodes].map(node => (node instanceof Text ? node.data : "")).join("").trim();
         if (text && element.checkVisibility()) {
             const isDrawn = element instanceof SVGElement;
-            const halo = isDrawn && style.stroke !== "none" ? [style.stroke] : [];
-            const both = [halo, [...halo, isDrawn ? style.fill : style.color]].map(top => luminance([...layers, ...top]));
+            const ground = isDrawn && style.stroke !== "none" ? [...layers, style.stroke] : layers;
+            const both = [ground, [...ground, isDrawn ? style.fill : style.color]].map(luminance);
             if ((Math.max(...both) + 0.05) / (Math.min(...both) + 0.05) < minimum) yield text.slice(0, 30);
         }
         for (const child of (element.shadowRoot ?? element).children) yield* faint(child, layers);
@@ -86,6 +86,7 @@ def outputs_of(trace):
         "a stopped panel": Panel(Servers()),
     }
     outputs = {name: bundle(view)["text/html"] for name, view in views.items()}
+    outputs |= {f"{name}, running": views[name].still() for name in ("a live chart", "an assignment")}
     outputs["a server"] = display.as_html("Redis", ["running"], {"Management": "#"})
     outputs["a link"] = views["code"].page().replace("Calls", '<a href="#">Reread</a>')
     for name, view in views.items():
