@@ -29,7 +29,8 @@ def install(shell: Any) -> None:
         # IPython also calls this handler for a cell that does not parse, whose traceback has only IPython's frames.
         has_run = any(frame.f_globals is shell.user_global_ns for frame, _ in traceback.walk_tb(trace))
         with contextlib.ExitStack() as undo:
-            with contextlib.suppress(Exception):  # The error must be shown even if it cannot be folded.
+            # The error must be shown even if it cannot be folded, or if the stop button is pressed again meanwhile.
+            with contextlib.suppress(Exception, KeyboardInterrupt):
                 if has_run and (hasattr(error, RENDERER) or _passes_through_library(error)):
                     lines = _folded(shell.InteractiveTB, error)
                     undo.enter_context(_rendered_by(error, lambda: lines))

@@ -95,6 +95,22 @@ def test_a_librarys_frames_are_folded_while_every_server_runs(kernel, statement,
     assert "File " in kernel.run("%tb").traceback
 
 
+def test_a_second_press_of_the_stop_button_does_not_end_the_folding(kernel):
+    cell = """
+import json, signal
+presses = [signal.SIGINT]
+class Stopped(KeyboardInterrupt):
+    @property
+    def exceptions(self):  # The folding reads this, so the second press arrives during it.
+        if presses:
+            signal.raise_signal(presses.pop())
+raise Stopped
+"""
+    output = kernel.run(cell)
+    assert (output.error, output.stdout, output.stderr) == ("Stopped", "", "")
+    assert NOTICE in kernel.run("json.loads('not JSON')").traceback
+
+
 def test_the_readers_frames_in_a_process_pool_are_shown(kernel):
     cell = """
 import concurrent.futures, multiprocessing, my_module
