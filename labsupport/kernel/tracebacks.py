@@ -22,19 +22,21 @@ RENDERER = "_render_traceback_"  # If an error has this method, IPython shows it
 
 
 def install(shell: Any) -> None:
-    """Make an IPython shell fold every traceback that passes through a library, unless it has another handler."""
+    """Make an IPython shell fold every traceback that passes through both the reader's code and a library."""
+    plain_show = shell.showtraceback
     plain_tb = shell.find_line_magic("tb")
 
-    def show(shell: Any, kind: type, error: BaseException, trace: TracebackType, tb_offset: int | None = None) -> None:
-        # IPython also calls this handler for a cell that does not parse, whose traceback has only IPython's frames.
-        has_run = any(frame.f_globals is shell.user_global_ns for frame, _ in traceback.walk_tb(trace))
+    @functools.wraps(plain_show)
+    def show(exc_tuple: Any = None, *arguments: Any, **options: Any) -> None:
+        error: Any = (exc_tuple or sys.exc_info())[1]  # Under %tb, there is none.
         with contextlib.ExitStack() as undo:
             # The error must be shown even if it cannot be folded, or if the stop button is pressed again meanwhile.
             with contextlib.suppress(Exception, KeyboardInterrupt):
+                has_run = error is not None and _own_frames(error.__traceback__)
                 if has_run and (hasattr(error, RENDERER) or _passes_through_library(error)):
                     lines = _folded(shell.InteractiveTB, error)
                     undo.enter_context(_rendered_by(error, lambda: lines))
-            shell.showtraceback((kind, error, trace), tb_offset=tb_offset, running_compiled_code=has_run)
+            plain_show(exc_tuple, *arguments, **options)
 
     @functools.wraps(plain_tb)
     def tb(line: str) -> None:
@@ -47,9 +49,8 @@ def install(shell: Any) -> None:
         with _rendered_by(error, lambda: render(type(error), error, sys.last_traceback)):
             plain_tb(line)
 
-    if not shell.custom_exceptions:
-        shell.set_custom_exc((BaseException,), show)  # The stop button, too, interrupts a cell inside a library.
-        shell.register_magic_function(tb)
+    shell.showtraceback = show  # Widgets' callbacks and %run call this too, and bypass a custom exception handler.
+    shell.register_magic_function(tb)
 
 
 def chain(error: BaseException) -> Iterator[BaseException]:
@@ -73,7 +74,7 @@ def _earlier(error: BaseException) -> BaseException | None:
 
 
 def _passes_through_library(error: BaseException) -> bool:
-    """Return whether a library has a frame in the traceback, apart from the one in which IPython runs the cell."""
+    """Return whether a library has a frame in the traceback, apart from the first, which called the reader's code."""
     frames = [frame for each in chain(error) for frame, _ in traceback.walk_tb(each.__traceback__)]
     return any(map(_is_in_library, frames[1:]))
 

@@ -19,7 +19,13 @@ KILLED = (
     "Note: Redis is not running (it was killed in this notebook).\n"
     "If this cell needs it, run `server.nodes[0].restart()`.\n"
 )
-OWN_MODULE = "def ask(store):\n    return store.get('in my module')\n"
+OWN_MODULE = """
+import redis
+def ask(store):
+    return store.get('in my module')
+if __name__ == "__main__":
+    ask(redis.Redis(unix_socket_path="no server", retry=None))
+"""
 
 
 @pytest.fixture(scope="module")
@@ -93,6 +99,20 @@ def test_a_librarys_frames_are_folded_while_every_server_runs(kernel, statement,
     assert (output.error, output.stderr) == (name, "")
     assert NOTICE in output.traceback and "in own_step" in output.traceback and "File " not in output.traceback
     assert "File " in kernel.run("%tb").traceback
+
+
+@pytest.mark.parametrize(
+    "cell",
+    [
+        "button = ipywidgets.Button()\nbutton.on_click(lambda _: my_module.ask(store))\nbutton.click()",
+        "%run my_module.py",
+    ],
+    ids=["callback", "script"],
+)
+def test_an_error_in_a_callback_or_a_script_is_folded_too(kernel, cell):
+    shown = kernel.run(f"import ipywidgets, my_module\n{cell}").traceback
+    assert NOTICE in shown and "'in my module'" in shown and "redis/connection.py" not in shown
+    assert "redis/connection.py" in kernel.run("%tb").traceback
 
 
 def test_a_second_press_of_the_stop_button_does_not_end_the_folding(kernel):
@@ -172,9 +192,9 @@ def test_an_ordinary_error_looks_as_it_does_without_the_course(kernel, cell):
         return output.error, [line for line in output.traceback.splitlines() if "In[" not in line]
 
     with_handler = shown()
-    kernel.run("shell = get_ipython()\nhandled, shell.custom_exceptions = shell.custom_exceptions, ()")
+    kernel.run("shell = get_ipython()\nfolding = vars(shell).pop('showtraceback')")
     without_handler = shown()
-    kernel.run("shell.custom_exceptions = handled")
+    kernel.run("shell.showtraceback = folding")
     assert with_handler == without_handler
 
 
