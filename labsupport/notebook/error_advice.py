@@ -78,7 +78,8 @@ def _for_clean_up(error: BaseException, source: str, namespace: dict[str, Any]) 
     choices = sittings.cells_above(source, running_cell_id(), namespace)
     if not choices:  # This notebook is no lesson, so anything that it has started ends the note.
         return "" if cleanup.has_work() else f"{note} run the cells that start them and connect to them again."
-    since = {text.strip() for text in cells_run()[cleanup.done[-1].cells_run :]}
+    # This includes the cell that called `clean_up()`, because a reader may put the call at the top of the setup.
+    since = {text.strip() for text in cells_run()[cleanup.done[-1].cells_run - 1 :]}
     if any(not cells or cells[0].source.strip() in since for cells in choices):
         return ""
     is_below = any("clean_up()" in cell.source for cells in choices for cell in cells)

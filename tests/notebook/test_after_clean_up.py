@@ -46,6 +46,19 @@ def test_the_note_lasts_until_the_cell_that_it_names_has_run(tour):
     assert (output.error, output.stderr) == ("TimeoutError", "")
 
 
+@pytest.mark.parametrize("tour", [1], indirect=True)
+def test_a_setup_cell_that_begins_with_clean_up_brings_no_note(tour, tmp_path):
+    kernel, cells = tour
+    [path] = (tmp_path / "lessons" / "tour").glob("1_*.ipynb")
+    notebook = nbformat.read(path, 4)
+    [setup] = [cell for cell in notebook.cells if cell.id == "setup"]
+    setup.source = cells["setup"] = f"from labsupport import clean_up\nclean_up()\n{setup.source}"
+    nbformat.write(notebook, path)
+    run(kernel, cells, "setup")
+    output = kernel.run("raise TimeoutError", "first-order")
+    assert (output.error, output.stderr) == ("TimeoutError", "")
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("tour", range(1, 8), indirect=True)
 def test_each_cell_of_the_tour_works_or_says_what_to_do(tour):
