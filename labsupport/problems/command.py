@@ -8,13 +8,12 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from labsupport import files, locations
+from labsupport import files
 from labsupport.errors import LearnerError, SetupError
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
 
 GUESSABLE_BELOW = 10**12
-PUBLISHED_FOLDERS = ("lessons", "docs")
 
 
 def main(arguments: argparse.Namespace) -> int:
@@ -40,9 +39,6 @@ def main(arguments: argparse.Namespace) -> int:
     print(f"Wrote {folder / 'paper.html'} and {folder / 'key.html'} with seed {seed}. Print them from a browser.")
     if abs(seed) < GUESSABLE_BELOW:
         print("Learners could guess this seed and generate the key. For an exam, omit --seed.", file=sys.stderr)
-    for name in PUBLISHED_FOLDERS:
-        if folder.resolve().is_relative_to(locations.COURSE / name):
-            print(f"Learners receive the files in {name}/. For an exam, move the paper and the key.", file=sys.stderr)
     return 0
 
 

@@ -9,9 +9,7 @@ import contextlib
 import difflib
 import json
 import re
-import shutil
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from labsupport.lessons.catalogue import BEGIN, END
@@ -97,22 +95,13 @@ def to_leftovers(source: str) -> Objection | None:
     return None
 
 
-def has_markers(path: Path) -> bool:
+def text_has_markers(text: str) -> bool:
     """Return whether a notebook or a page marks anything for instructors, so that it must not be copied as it is."""
-    if path.suffix not in (".ipynb", ".md") or not path.is_file():
-        return False
-    text = path.read_text("utf-8", errors="replace")
     if re.search(r'"instructor-only"|"solution": ?true', text):
         return True
     with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
         text = "\n".join(map(source_of, json.loads(text)["cells"]))
     return bool(to_tests(text) or to_leftovers(text))
-
-
-def copy_unless_marked(source: str, destination: str) -> None:
-    """Copy one file for `shutil.copytree`, unless it `has_markers`."""
-    if not has_markers(Path(source)):
-        shutil.copy2(source, destination)
 
 
 def _region_marked_by(line: str) -> str:

@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import io
 import json
+import os
 import pathlib
 import re
 import zipfile
@@ -14,15 +15,15 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.files import INCIDENT_FOLDER, write_atomically
+from labsupport.files import write_atomically
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.publish import (
-    conventions,
     conversion,
     glossary,
     handout,
     lineage,
     navigation,
+    private,
     question_files,
     structure,
     term,
@@ -30,11 +31,12 @@ from labsupport.publish import (
     workshop,
 )
 from labsupport.publish.conversion import UNEDITED
+from labsupport.publish.private import NOT_GIVEN_OUT
 from labsupport.questions import beside, question
 
 ROOT = locations.COURSE
 
-# The edition contains these files and folders, except for the paths that match `NOT_GIVEN_OUT`.
+# The edition contains these files and folders, except for the paths that match `NOT_GIVEN_OUT` or are `private`.
 FOR_LEARNERS = (
     "README.md",
     "LICENSE",
@@ -53,8 +55,6 @@ LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md", "TOOLS.md")
 # With these in lessons/, pytest checks the answers.
 LESSON_TESTS = ("conftest.py", "test_exercises.py", "tour/test_with_testbook.py")
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
-NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
-SIGN_OF_ANSWERS = re.compile(rb'BEGIN SOLUTION|"x-(?:\d\d|T)(?:-\d+)?"')
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.
@@ -210,31 +210,14 @@ def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathl
     """Return the files that learners get from some entries of the course's folder, or of an instructor's."""
     places = [root / name for name in entries if (root / name).exists()]
     paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
-    names = [str(path.relative_to(root)) for path in paths if path.is_file() and not may_hold_answers(path, root)]
-    files = {name: (root / name).read_bytes() for name in names if not NOT_GIVEN_OUT.search(name)}
+    found = private.survey(root, entries)
+    names = [str(path.relative_to(root)) for path in paths if path.is_file()]
+    names = [name for name in names if not NOT_GIVEN_OUT.search(name) and not found.kind_of(name)]
+    files = {name: (root / name).read_bytes() for name in names}
     for path in solved:  # The notebooks in lessons/ may have somebody's answers.
         name = path.relative_to(root / "solutions").as_posix()
         files[f"lessons/{name}"] = conversion.generate(path).encode()
     return files
-
-
-def may_hold_answers(path: pathlib.Path, root: pathlib.Path) -> bool:
-    """Return whether a file is in lessons/, and is a project, a copy of a lesson or has marked solutions."""
-    if path.suffix == ".py" and path.is_relative_to(root / OWN_CHECKS):
-        return False  # A check may be named like its project.
-    lessons = (*catalogue.lessons(), *catalogue.UNGRADED)
-    if not path.is_relative_to(root / "lessons") or path.relative_to(root).as_posix() in map(file_of, lessons):
-        return False
-    if path.suffix in (".ipynb", ".md") and (
-        SIGN_OF_ANSWERS.search(path.read_bytes()) or conventions.has_markers(path)
-    ):
-        return True
-    if path.suffix == ".zip" and f"{catalogue.TOUR_NAME}_submission" in path.stem:
-        return True
-    return any(
-        path.name == lesson.project_file or (path.suffix in (".ipynb", ".zip") and lesson.notebook in path.stem)
-        for lesson in lessons
-    )
 
 
 def for_learners(name: str, data: bytes) -> bytes:
@@ -309,6 +292,8 @@ def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | N
     with disk_errors_explained("writing the learners' edition", folder):
         for name in existing.keys() - files.keys():
             existing[name].unlink()
+            with contextlib.suppress(OSError):  # An empty folder may still bear a learner's name.
+                os.removedirs(existing[name].parent)
         _write_files(folder, files, inside=f"{folder.name}/")
     return files
 

@@ -17,6 +17,7 @@ from labsupport.checks import answer_files
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conventions, conversion, versions
+from labsupport.publish.private import survey
 from labsupport.questions import beside, question, reading
 from labsupport.questions.question import Question
 
@@ -95,12 +96,13 @@ def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, o
     return Files(given, hidden, {name: files[name] for name in LINK.findall(text) if name in files})
 
 
-def require_fit(found: Files) -> None:
-    """Raise `LearnerError` if the files are too large, or one that learners would get marks a part as secret."""
+def require_fit(found: Files, root: Path) -> None:
+    """Raise `LearnerError` if the files are too large, or one that learners would get is not meant for them."""
     sizes = {path: path.stat().st_size for path in (*found.given.values(), *found.hidden.values())}
     if sum(sizes.values()) > MAX_BYTES:
         largest = max(sizes, key=sizes.__getitem__)
         raise LearnerError(f"the code's files exceed {MAX_BYTES:,} bytes.", do=f"use a smaller sample of {largest}")
+    examined = survey(root, ["lessons", "solutions"])
     for path in (*found.given.values(), *found.linked.values()):
         source = path.read_text("utf-8", "replace")
         is_source = path.suffix in (".py", ".md")
@@ -109,4 +111,9 @@ def require_fit(found: Files) -> None:
             raise LearnerError(
                 f"learners would receive all of {path}, which marks a solution or hidden tests.",
                 do="move that part into the notebook, or name the file only in hidden tests",
+            )
+        if kind := examined.kind_of(path.relative_to(root).as_posix()):
+            raise LearnerError(
+                f"learners would receive {path}, but it or its folder {kind.value}.",
+                do="keep the notebook's files apart from submissions and results, or name another file",
             )

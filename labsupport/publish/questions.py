@@ -55,7 +55,7 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             used = question_files.find(solved, cells, root, own) if solved.public.questions else Files({}, {}, {})
             outputs = question_files.outputs(cells, folder) & set().union(*used)
             used = used.without(outputs, lessons)
-            question_files.require_fit(used)
+            question_files.require_fit(used, root)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)

@@ -25,6 +25,7 @@ from labsupport.publish import (
     glossary,
     handout,
     planning,
+    private,
     resuming,
     structure,
     term,
@@ -113,8 +114,11 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
         problems = [f"{_shown(path, root)} is outdated: run {command}" for path in changes]
-        copies = [path for path in _own_files(root) if edition.may_hold_answers(path, root) and path not in changes]
-        problems += [f"{_shown(path, root)} may contain answers: move it out of lessons/" for path in copies]
+        problems += [
+            f"{_shown(root / name, root)} {kind.value}: move it out of {name.partition('/')[0]}/"
+            for name, kind in _survey(root).withheld.items()
+            if root / name not in changes
+        ]
         if problems:
             print(*problems, sep="\n", file=sys.stderr)
             return 1
@@ -194,6 +198,7 @@ def _write_edition(
         plan = with_solutions(plan)
     if selection is not None or not term_file:
         lessons += edition.chosen_lessons(selection)
+    earlier = edition.read_manifest(folder)
     files = edition.write(folder, lessons, plan)
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if selection is not None or term_file:
@@ -202,10 +207,14 @@ def _write_edition(
         print(f"the edition has {kind} {', '.join(included)}" if included else "the edition has only the tour")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
-    for name in sorted({path.relative_to(course).as_posix() for course in (ROOT, root) for path in _own_files(course)}):
-        is_marked = any(edition.may_hold_answers(one / name, one) for one in (ROOT, root) if (one / name).exists())
-        reason = "it may contain answers" if is_marked else "the edition lacks its lesson"
-        print(f"included your {name}" if name in files else f"left out {name}, because {reason}")
+    surveys = [_survey(course) for course in dict.fromkeys((ROOT, root))]
+    for line in (line for found in surveys for line in found.report(files)):
+        print(line)
+    if removed := [name for name in earlier.keys() - files.keys() if any(found.kind_of(name) for found in surveys)]:
+        print(
+            f"warning: the previous edition had {len(removed)} of the files that are now left out, such as "
+            f"{min(removed)}; replace every copy that you have shared, and start a new repository if you pushed it"
+        )
     for line in handout.summary(plan):
         print(line)
 
@@ -223,9 +232,6 @@ def _compare_course() -> None:
         print(f"warning: {name} differs from its source in solutions/; run `release` without --extra too")
 
 
-def _own_files(root: pathlib.Path) -> list[pathlib.Path]:
-    """Return the notebooks and pages that an instructor has put into lessons/."""
-    pages = {path.name: path for path in sorted(root.glob("lessons/*.md"))}
-    files = locations.notebooks_in(root / "lessons") | pages
-    generated = {*edition.LESSON_PAGES, *locations.notebooks_in(root / "solutions")}
-    return [path for name, path in files.items() if name not in generated and not path.name.startswith(".")]
+def _survey(root: pathlib.Path) -> private.Survey:
+    """Examine the folders that an edition takes from the course, or from an instructor's own folder."""
+    return private.survey(root) if root == ROOT else private.survey(root, ["lessons"])

@@ -5,9 +5,10 @@ import re
 
 import pytest
 
-from labsupport import cli, environment, locations, practice
+from labsupport import cli, environment, practice
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
+from labsupport.publish import private
 from tests.machine import chromium_program
 from tests.problems.programs import PROBLEMS
 
@@ -83,12 +84,9 @@ def test_a_second_run_replaces_a_different_paper_only_on_request(problems, tmp_p
     assert all(page != first[name] for name, page in written(tmp_path).items())
 
 
-def test_a_key_among_the_files_for_learners_gets_a_warning(problems, tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(locations, "COURSE", tmp_path)
-    for name in ("solutions", "lessons"):
-        (tmp_path / name).mkdir()
+def test_a_paper_and_its_key_are_not_among_the_files_for_learners(problems, tmp_path):
     assert problems("--families", "paxos", "--out", tmp_path / "lessons" / "exam") == 0
-    assert "Learners receive the files in lessons/" in capsys.readouterr().err
+    assert list(private.survey(tmp_path).withheld) == ["lessons/exam/key.html", "lessons/exam/paper.html"]
 
 
 def test_a_repeated_family_gives_new_problems_that_differ_from_the_lessons():

@@ -1,13 +1,12 @@
 """Each of nbgrader's and Otter's conventions for instructors works or is refused. The cells are model-written."""
 
 import json
-import shutil
 
 import nbformat
 import pytest
 
 from labsupport.errors import LabError
-from labsupport.publish import conventions, conversion, edition
+from labsupport.publish import conversion, private
 
 KINDS = ("code", "markdown", "raw")
 SOLUTION = "### BEGIN SOLUTION\nSecret\n### END SOLUTION"
@@ -124,6 +123,7 @@ def test_a_marked_file_is_not_copied_for_learners(tmp_path, source):
     (lessons / "quiz.ipynb").write_text(solved("code", source))
     (lessons / "quiz.md").write_text(source)
     (lessons / "plain.ipynb").write_text(solved("code", "x = 1"))
-    site = shutil.copytree(lessons, tmp_path / "site", copy_function=conventions.copy_unless_marked)
-    assert [path.name for path in site.iterdir()] == ["plain.ipynb"]
-    assert [path.name for path in lessons.iterdir() if not edition.may_hold_answers(path, tmp_path)] == ["plain.ipynb"]
+    found = private.survey(tmp_path)
+    found.copy("lessons", tmp_path / "site", without=())
+    assert [path.name for path in (tmp_path / "site").iterdir()] == ["plain.ipynb"]
+    assert found.added == ["lessons/plain.ipynb"]

@@ -33,7 +33,6 @@ def read_the_course_once():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(conversion, "learners_text", functools.cache(conversion.learners_text))
         patch.setattr(structure, "omissions_of", functools.cache(structure.omissions_of))
-        patch.setattr(edition, "may_hold_answers", functools.cache(edition.may_hold_answers))
         yield
 
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import nbformat
 
-from labsupport import environment, services
+from labsupport import environment, locations, services
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import program_cache
 from labsupport.errors import LearnerError, SetupError
 from labsupport.lessons import catalogue
 from labsupport.processes import garbage, orphans
-from labsupport.publish import edition
+from labsupport.publish import edition, private
 from labsupport.publish.site import destination, recordings
 from labsupport.services.commands import prefetch
 
@@ -50,6 +50,9 @@ def main(args: argparse.Namespace) -> int:
         destination.replace(out, built)
     finally:
         orphans.discard(scratch)
+    found = private.survey(locations.COURSE)
+    for line in found.report(found.added):
+        print(line)
     print(f"Wrote the site to {args.out}. To view it, run: python3 -m http.server --bind 127.0.0.1 -d {args.out}")
     return 0
 

@@ -17,8 +17,7 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import disk_errors_explained
 from labsupport.processes import orphans
-from labsupport.publish import edition
-from labsupport.publish.conventions import copy_unless_marked
+from labsupport.publish import edition, private
 from labsupport.publish.site.book import download, extension, landing, lesson_page, manual
 from labsupport.publish.site.book.scripts import SharedScripts
 
@@ -88,9 +87,9 @@ def _write_sources(
     scripts: SharedScripts,
     browser_edition: bool,
 ) -> None:
+    found = private.survey(locations.COURSE)
     for folder in ("lessons/images", *_downloads()):
-        ignored = shutil.ignore_patterns(".*", "__*", "*.md", "*.sqlite*")
-        shutil.copytree(locations.COURSE / folder, source / folder, ignore=ignored, copy_function=copy_unless_marked)
+        found.copy(folder, source / folder, without=(".*", "__*", "*.md", "*.sqlite*"))
     for name in edition.LESSON_PAGES:
         shutil.copy(LESSONS / name, source / "lessons")
     for lesson, recording in recordings:

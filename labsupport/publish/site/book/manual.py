@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.publish import edition, planning
+from labsupport.publish import edition, planning, private
 from labsupport.publish.api_reference import pages as api_reference
 from labsupport.publish.site.book import download
 
@@ -36,6 +36,8 @@ def write(folder: Path) -> list[str]:
     them.
     """
     paths = sorted(path for path in DOCS.rglob("*.md") if path.parent == DOCS or Path(f"{path.parent}.md").exists())
+    found = private.survey(DOCS.parent)
+    paths = [path for path in paths if not found.kind_of(path.relative_to(DOCS.parent).as_posix())]
     pages = {path.relative_to(DOCS).as_posix(): path.read_text("utf-8") for path in paths}
     pages |= api_reference.for_website()
     if planning.PAGE.name in pages:

@@ -18,8 +18,7 @@ from labsupport.environment import installing
 from labsupport.errors import SetupError
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
-from labsupport.publish import edition, versions
-from labsupport.publish.conventions import copy_unless_marked
+from labsupport.publish import edition, private, versions
 from labsupport.publish.site.lite import course_wheel, runtime, wording
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
@@ -72,13 +71,9 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
 def _write_lessons(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], folder: Path) -> None:
     """Write the files that the learner sees. The notebooks have no outputs, which would give away the predictions."""
     lessons = locations.COURSE / "lessons"
+    found = private.survey(locations.COURSE)
     for name in ("images", "idl", "examples"):
-        shutil.copytree(
-            lessons / name,
-            folder / name,
-            ignore=shutil.ignore_patterns(".*", "__pycache__"),
-            copy_function=copy_unless_marked,
-        )
+        found.copy(f"lessons/{name}", folder / name, without=(".*", "__pycache__"))
     for name in edition.LESSON_PAGES:
         shutil.copy(lessons / name, folder)
     for lesson, recorded in recordings:
