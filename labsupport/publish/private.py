@@ -26,8 +26,7 @@ from labsupport.publish import shipped, signs
 from labsupport.publish.signs import Kind
 
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
-# In a results folder, these are the class lists and the tables, of which the instructor may have another copy.
-TABLES = ("record/classes/*", "*.csv", "*.xlsx")
+TABLES = ("record/classes/*", "canvas*.csv", "moodle_*.csv", "changes.*")
 
 
 @dataclasses.dataclass
@@ -89,17 +88,17 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
 
     results = [path.parent for path in root.glob("*/record")]
     for folder in sorted({folder for name in added for folder in _folders(name)}):
-        kind = signs.of_folder(root / folder)
-        if kind is Kind.RESULTS:
-            results.append(root / folder)
-        if kind and folder in shared:
-            written = [path for path in (root / folder).iterdir() if signs.ENTRIES[kind].fullmatch(path.name)]
-            found.withheld |= {f"{folder}{path.name}{'/' * path.is_dir()}": kind for path in written}
-        elif kind:
-            found.withheld[folder] = kind
+        for origin in signs.of_folder(root / folder):
+            if origin is Kind.RESULTS:
+                results.append(root / folder)
+            if folder in shared:
+                written = [path for path in (root / folder).iterdir() if signs.ENTRIES[origin].fullmatch(path.name)]
+                found.withheld |= {f"{folder}{path.name}{'/' * path.is_dir()}": origin for path in written}
+            else:
+                found.withheld.setdefault(folder, origin)
 
     graded = _graded(results)
-    tables = {_digest(path.read_bytes()) for one in results for name in TABLES for path in one.glob(name)}
+    tables = {_digest(path.read_bytes()) for one in results for path in _tables(one)}
     for name in added:
         if found.kind_of(name):
             continue
@@ -151,6 +150,11 @@ def _graded(results: Iterable[Path]) -> Mapping[str, list[_Graded]]:
             for name, digest in download["files"].items():
                 graded.setdefault(digest, []).append(_Graded(name, folder, len(download["files"]) == 1, with_folder))
     return graded
+
+
+def _tables(results: Path) -> list[Path]:
+    """Return a results folder's class lists and tables, of which the instructor may have other copies."""
+    return [path for pattern in TABLES for path in results.glob(pattern) if path.is_file()]
 
 
 def _files_in(root: Path, folder: str) -> Iterator[str]:

@@ -64,19 +64,21 @@ ENTRIES = {
         r"|(grades|changes|history|submissions|canvas|canvas_.+|moodle_.+)\.csv|feedback_.+\.zip"
     ),
     Kind.COURSE: re.compile(r"recordings|packages-\w{16}|pyodide-.+\.tgz"),
+    Kind.MARKED: re.compile("solutions|lessons|backups"),
 }
 MAX_DEPTH = 4  # Archives are opened inside archives up to this depth.
 MAX_MEMBER_BYTES = 50_000_000
 
 
-def of_folder(folder: Path) -> Kind | None:
-    """Return the kind of a folder that a command has written, or None for any other."""
+def of_folder(folder: Path) -> Iterator[Kind]:
+    """Yield a kind for each command that has written to a folder, or takes solved notebooks from it."""
     journal = folder / "journal.jsonl"
     if (folder / "record/ledger.json").is_file() or (journal.is_file() and re.match(JOURNAL, journal.read_bytes())):
-        return Kind.RESULTS
+        yield Kind.RESULTS
     if any((folder / name).is_file() for name in IN_A_COPY) or any(folder.glob(RECORDING)):
-        return Kind.COURSE
-    return None
+        yield Kind.COURSE
+    if any(path.is_file() and is_marked(path.read_bytes()) for path in folder.glob("solutions/*.ipynb")):
+        yield Kind.MARKED  # The files of the hidden tests lie beside these notebooks.
 
 
 def of_file(name: str, data: bytes, depth: int = 0) -> Kind | None:

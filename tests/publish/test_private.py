@@ -1,0 +1,140 @@
+"""An edition tells an instructor's private files from their material, wherever they lie and whatever their names."""
+
+from __future__ import annotations
+
+import io
+import json
+import shutil
+import tarfile
+import zipfile
+
+import pytest
+
+from labsupport.errors import LearnerError
+from labsupport.publish import edition, private, question_files, release
+from tests import given
+from tests.publish.test_edits import course  # noqa: F401
+
+FORMATS = sorted((given.ROOT / "tests/releases").glob("results_format_*/results"))
+ANSWER = json.dumps({"cells": [{"cell_type": "code", "source": 'check("00.1", Echoer)'}], "nbformat": 4}).encode()
+MATERIAL = {
+    "lessons/data/journal.jsonl": b'{"seed": 42}\n{"event": "start"}\n',
+    "lessons/data/grades.csv": b"road,grade\nA1,4\n",
+    "lessons/data/samples.zip": b"PK damaged",
+    "lessons/data/__init__.py": b"",
+    "lessons/flow.py": b"class Controller:\n    pass\n",
+    "lessons/week1.ipynb": b'{"cells": [], "nbformat": 4}',
+    "docs/syllabus.md": b"# Syllabus\n",
+}
+
+
+def write(folder, files):
+    for name, data in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(data)
+
+
+def zipped(name, content):
+    data = io.BytesIO()
+    with zipfile.ZipFile(data, "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr(name, content)
+    return data.getvalue()
+
+
+def tarred(name, content):
+    data = io.BytesIO()
+    member = tarfile.TarInfo(name)
+    member.size = len(content)
+    with tarfile.open(fileobj=data, mode="w:gz") as archive:
+        archive.addfile(member, io.BytesIO(content))
+    return data.getvalue()
+
+
+@pytest.fixture
+def root(tmp_path):
+    write(tmp_path, MATERIAL)
+    return tmp_path
+
+
+def withheld(root):
+    found = private.survey(root)
+    assert found.added == sorted(MATERIAL)
+    return list(found.withheld)
+
+
+@pytest.mark.parametrize("results", FORMATS, ids=lambda path: path.parent.name)
+@pytest.mark.parametrize("place", ["lessons/data/autumn", "labsupport/x", "lessons", "docs"])
+def test_the_results_of_every_format_stay_out_and_the_material_beside_them_goes_in(root, results, place):
+    shutil.copytree(results, root / place, dirs_exist_ok=True)
+    assert all(name.startswith(f"{place}/") for name in withheld(root))
+
+
+@pytest.mark.parametrize("results", FORMATS, ids=lambda path: path.parent.name)
+def test_a_report_is_recognized_on_its_own(root, results):
+    reports = [
+        path for pattern in ("*.csv", "*.json*", "*.html", "*.zip", "*/*.html") for path in results.glob(pattern)
+    ]
+    reports += results.glob("gradescope/*")
+    write(root, {f"lessons/{number}.dat": path.read_bytes() for number, path in enumerate(reports)})
+    assert len(withheld(root)) == len(reports) > 5
+
+
+SUBMISSIONS = {
+    "a.txt": ANSWER,
+    "a.bin": zipped("ada.tgz", tarred("work.ipynb", ANSWER)),
+    "ames_101_9001_mine.py": b"from labsupport import Node\nclass RaftNode(Node): ...\n",
+    "Ada_7_assignsubmission_file_essay.pdf": b"%PDF",
+}
+
+
+@pytest.mark.parametrize("name", SUBMISSIONS)
+def test_a_submission_that_is_on_no_record_takes_its_folder_along(root, name):
+    write(root, dict.fromkeys([f"lessons/{name}", f"docs/in/ada/{name}"], SUBMISSIONS[name]))
+    write(root, {"docs/in/ben/essay.txt": b"mine"})
+    assert withheld(root) == ["docs/in/", f"lessons/{name}"]
+
+
+def test_the_record_names_the_folder_that_was_graded_and_the_class_list(root):
+    results = shutil.copytree(FORMATS[3], root / "results")
+    shutil.copytree(results / "record/downloads/6fdee02c4d4d/files/week1", root / "lessons/data/renamed")
+    shutil.copy(*results.glob("record/classes/*"), root / "lessons/people.csv")
+    assert withheld(root) == ["lessons/data/renamed/", "lessons/people.csv"]
+
+
+@pytest.mark.parametrize("place", ["lessons", "lessons/ours"])
+def test_the_files_of_hidden_tests_stay_out_with_their_solved_notebook(root, place):
+    write(root / place, {"solutions/60_quiz.ipynb": b"### BEGIN SOLUTION", "solutions/expected.csv": b"42"})
+    assert len(withheld(root)) == 1
+
+
+def test_a_link_is_followed_unless_it_leads_back(root):
+    (root / "lessons/marks").symlink_to(FORMATS[3])
+    (root / "lessons/data/up").symlink_to(root / "lessons")
+    assert withheld(root) == ["lessons/marks/"]
+
+
+def test_a_question_cannot_hand_out_a_private_file(root):
+    shutil.copytree(FORMATS[3], root / "solutions/marks")
+    table = {"marks/grades.csv": root / "solutions/marks/grades.csv"}
+    question_files.require_fit(question_files.Files({}, table, {}), root)
+    with pytest.raises(LearnerError, match="holds marks"):
+        question_files.require_fit(question_files.Files(table, {}, {}), root)
+
+
+def test_an_untouched_course_has_nothing_to_report():
+    found = private.survey(given.lessons().parent)
+    assert (found.withheld, found.added) == ({}, [])
+
+
+def test_a_renewed_edition_keeps_no_trace_of_what_it_had_leaked(course, monkeypatch, capsys):  # noqa: F811
+    shutil.copytree(FORMATS[3], course / "lessons/autumn")
+    folder = course / "edition"
+    with monkeypatch.context() as patch:
+        patch.setattr(private, "survey", lambda root, _: private.Survey(root))
+        assert "lessons/autumn/grades.csv" in edition.write(folder, [])
+    write(folder, {"lessons/notes.txt": b"kept"})
+    release._write_edition(folder, "tour", None, course, None)
+    assert "warning: the previous edition had" in capsys.readouterr().out
+    assert not (folder / "lessons/autumn").exists() and (folder / "lessons/notes.txt").exists()
+    with zipfile.ZipFile(course / "edition.zip") as archive:
+        assert [name for name in archive.namelist() if b"autumn" in name.encode() + archive.read(name)] == []
