@@ -17,10 +17,11 @@ def get_build_hook() -> type:
             if version == "editable":
                 return
             sys.path.insert(0, self.root)
-            from labsupport.publish import private
+            from labsupport.publish import private, shipped
 
             found = private.survey(Path(self.root))
             patterns = ["/" + re.sub(r"([^\w/])", r"\\\1", name) for name in found.withheld]
+            patterns += [f"/{folder}/**/.*" for folder in shipped.FOLDERS]  # No edition has hidden files either.
             self.build_config.target_config.setdefault("exclude", []).extend(patterns)
             for line in found.report(found.added):
                 print(line, file=sys.stderr)
