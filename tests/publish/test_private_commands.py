@@ -21,6 +21,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 from labsupport import cli
 from labsupport.publish import shipped
 from tests import given
+from tests.packaging.test_installed import uv
 
 # These are the arguments with which each command runs in lessons/. They use every option that takes a path.
 RUNS = {
@@ -184,6 +185,12 @@ def test_the_website_and_the_browser_edition_have_nothing_private(course, tmp_pa
     printed = labsupport(course, "site", f"--out {tmp_path} --cache cache --lessons 00")
     assert {"lab/images/campus.png", "sources/lessons/images/campus.png"} < set(assert_clean(tmp_path))
     assert "left out lessons/marks/" in printed
+
+
+@pytest.mark.parametrize("kind", ["--wheel", "--sdist"])
+def test_a_package_has_nothing_private(course, tmp_path, kind):
+    uv("build", kind, "--python", sys.executable, "--out-dir", tmp_path, cwd=course)
+    assert any(name.endswith("lessons/data/latencies.csv") for name in assert_clean(tmp_path))
 
 
 def test_the_list_of_the_courses_files_is_complete():
