@@ -11,11 +11,10 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from labsupport.observe.kernel_tap import kernel_tap
-from labsupport.observe.patching import wrapping
 from labsupport.observe.rerouting import Router, rerouting
 from labsupport.observe.wiretap import WireEvent
 from labsupport.observe.wiretap.lenient import running_servers
@@ -69,8 +68,6 @@ class Traffic(Router):
         self._tap.observers.append(self._see_message)
         self._hooks.callback(self._tap.observers.remove, self._see_message)
         self._hooks.enter_context(rerouting(self, (), {}))
-        for method in ("send", "sendall"):
-            self._hooks.enter_context(wrapping(socket.socket, method, self._send))
         if "grpc" in sys.modules:
             from labsupport.observe.rpc.client import reporting_clients
 
@@ -80,23 +77,13 @@ class Traffic(Router):
         self._hooks.close()
 
     @contextlib.contextmanager
-    def acting_as(self, name: str, sockets: set[socket.socket]) -> Iterator[None]:
-        """Attribute this thread's new connections and its gRPC calls to the part `name`.
-
-        The network sockets on which it sends are added to `sockets`.
-        """
+    def acting_as(self, name: str) -> Iterator[None]:
+        """Attribute this thread's new connections and its gRPC calls to the part `name`."""
         self._thread.client = name
-        self._thread.sockets = sockets
         try:
             yield
         finally:
-            vars(self._thread).clear()
-
-    def _send(self, original: Callable[..., Any], connection: socket.socket, *arguments: Any) -> Any:
-        # A thread wakes an event loop, such as the tap's or the kernel's, through a pair of Unix sockets.
-        if hasattr(self._thread, "sockets") and connection.family in (socket.AF_INET, socket.AF_INET6):
-            self._thread.sockets.add(connection)
-        return original(connection, *arguments)
+            del self._thread.client
 
     @property
     def _client(self) -> str:

@@ -38,7 +38,8 @@ class _Result:
 class Readings:
     """The latest results of functions that each return a value, or a dict of named values.
 
-    A name that an earlier function has is numbered, as in "lambda 2".
+    A name that an earlier function has is numbered, as in "lambda 2", unless that function now gives no value for it.
+    A function that fails keeps its names.
 
     Args:
         on_demand: Whether `latest` calls the functions itself. A simulation needs this, because it is not thread-safe.
@@ -72,14 +73,13 @@ class Readings:
     @property
     def names(self) -> list[str]:
         """The names that have had a number, in the order of the functions."""
-        return [name for group in self.groups for name in group]
+        return list(dict.fromkeys(name for group in self.groups for name in group))
 
     @property
     def groups(self) -> list[list[str]]:
         """The `names` of each function."""
-        return [
-            [labels[name] for name in names] for names, labels in zip(self._names.copy(), self._labels(), strict=True)
-        ]
+        labeled = zip(self._names.copy(), self._labels(self._results.copy()), strict=True)
+        return [[labels[name] for name in names] for names, labels in labeled]
 
     @property
     def errors(self) -> list[str]:
@@ -97,18 +97,20 @@ class Readings:
         return name not in self.names and all(each.is_valid for each in self._results) and name not in self._current()
 
     def _current(self) -> dict[str, Any]:
-        labeled = zip(self._results.copy(), self._labels(), strict=True)
+        results = self._results.copy()
+        labeled = zip(results, self._labels(results), strict=True)
         return {labels[name]: value for each, labels in labeled if each.is_valid for name, value in each.values.items()}
 
-    def _labels(self) -> list[dict[str, str]]:
-        """Return, for each function, the distinct label of each of its names."""
+    def _labels(self, results: list[_Result]) -> list[dict[str, str]]:
+        """Return, for each function, the label of each of its names. Those that have a value are distinct."""
         taken: set[str] = set()
         all_labels = []
-        for own_name, returned in zip(self._own_names, self._returned, strict=True):
+        for own_name, returned, result in zip(self._own_names, self._returned, results, strict=True):
             labels = {}
             for name in [own_name] if returned is None else returned:
                 labels[name] = numbered(name, taken)
-                taken.add(labels[name])
+                if not result.is_valid or result.values.get(name) is not None:
+                    taken.add(labels[name])
             all_labels.append(labels)
         return all_labels
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import queue
-import socket
 import threading
 import time
 from collections.abc import Callable
@@ -141,7 +139,6 @@ class ClientPart(Part):
         self._traffic = traffic
         self._lines: list[str] = []
         self._began: float | None = None
-        self._sockets: set[socket.socket] = set()  # The call that is in progress has sent on these.
 
     @property
     def state(self) -> str:
@@ -157,26 +154,14 @@ class ClientPart(Part):
         """Call the function once, and keep its result or its exception for the box."""
         self._began = time.monotonic()
         try:
-            with self._traffic.acting_as(self.name, self._sockets):
+            with self._traffic.acting_as(self.name):
                 result = user_functions.call(self.subject)
         except Exception as error:
             result = f"✗ {described(error)}"
         self._began = None
-        self._sockets.clear()
         self._lines = [] if result is None else [*self._lines, str(result)][-LINES - 1 :]
 
-    def abort(self) -> None:
-        """End the call that is in progress. Its connections are shut down, so that no server delivers to it."""
-        user_functions.interrupt(self.thread)
-        for connection in self._sockets.copy():
-            with contextlib.suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
-
     def _serve(self) -> None:
-        with contextlib.suppress(SystemExit):  # `abort` raises this.
-            self._call_when_due()
-
-    def _call_when_due(self) -> None:
         due = 1.0  # This is the part of the next call that the elapsed time has paid for.
         previous = time.monotonic()
         while not self._closed:

@@ -20,12 +20,12 @@ from labsupport.services.network.proxy import Proxy
 from labsupport.view.charts.readings import MAX_AGE_S, numbered
 from labsupport.view.panels.cluster_map import Row
 from labsupport.view.panels.panel_targets import HEARTBEAT_BYTES, VITALS_INTERVAL_S, Target
-from labsupport.view.panels.parts import ClientPart, Part, ProcessPart, ProxyPart, ServerPart
+from labsupport.view.panels.parts import TICK_S, ClientPart, Part, ProcessPart, ProxyPart, ServerPart
 from labsupport.view.panels.system_map import Box, Dot, SystemMap, Wire
 
 DOT_LIFETIME_S = 0.8
 LABEL_LIFETIME_S = 3.0
-CLIENT_TIMEOUT_S = 0.5  # When a panel closes, a call that is in progress gets this long to finish.
+CLIENT_TIMEOUT_S = 5.0  # The end of an experiment waits this long for a call that is in progress.
 
 _open: list[SystemTarget] = []
 _dot_numbers = itertools.count()
@@ -271,22 +271,11 @@ class SystemTarget(Target):
     def close(self) -> None:
         self._closed.set()
         _open.remove(self)
+        self._seen.close()
         for part in self.parts.values():
             part.close()
-        with contextlib.closing(self._seen):
-            self._end_clients()
         for part in self._of(ProcessPart):  # A restart that is in progress must not outlive `clean_up`.
             part.thread.join()
-
-    def _end_clients(self) -> None:
-        clients = [part for part in self._of(ClientPart) if part.thread is not threading.current_thread()]
-        deadline = time.monotonic() + CLIENT_TIMEOUT_S
-        try:
-            for part in clients:
-                part.thread.join(max(0.0, deadline - time.monotonic()))
-        finally:
-            for part in clients:
-                part.abort()
 
     def discard_hidden(self) -> None:
         """Stop the processes whose cards have given way to their boxes."""
@@ -299,12 +288,40 @@ class SystemTarget(Target):
         self._handed_over = [part.subject for part in successor.parts.values()]
 
     def reset(self) -> None:
-        for part in self._of(ProcessPart):
-            if part.subject not in self._handed_over:
+        """Let the calls in progress finish, stop the processes and proxies, and repair the servers."""
+        try:
+            self._finish_calls()
+        finally:
+            for part in self._own(ProcessPart):
                 part.subject._discard()
-        for part in self._of(ProxyPart):
-            if part.subject not in self._handed_over:
+            for part in self._own(ProxyPart):
                 part.subject.close()
+            self._repair_servers()
+
+    def _finish_calls(self) -> None:
+        """Wait for the clients, while the parts that they may need still run.
+
+        A call is never aborted, because even one that is blocked may be in the middle of a job.
+        """
+        threads = [part.thread for part in self._of(ClientPart) if part.thread is not threading.current_thread()]
+        for thread in threads:
+            thread.join(TICK_S)
+        if not any(thread.is_alive() for thread in threads):
+            return
+        for part in self._own(ProcessPart):
+            if part.state == "paused":  # It will never reply. If it were resumed, it could take a job and lose it.
+                part.subject._discard()
+        for part in self._own(ProxyPart):
+            if not part.subject.closed:
+                part.subject.heal()
+        self._repair_servers()
+        for thread in threads:
+            thread.join(CLIENT_TIMEOUT_S)
+
+    def _own(self, kind: type) -> list[Any]:
+        return [part for part in self._of(kind) if part.subject not in self._handed_over]
+
+    def _repair_servers(self) -> None:
         for part in self._of(ServerPart):
             part.thread.join()
         for service in self._services:

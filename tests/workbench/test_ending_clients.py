@@ -1,0 +1,86 @@
+"""A panel stops only what it started: however it ends, a client's call is never cut short."""
+
+import threading
+import time
+
+import pytest
+import redis
+
+from labsupport import Panel, Proxy, spawn
+from labsupport.view import open_views
+from labsupport.view.charts.readings import Readings
+from labsupport.view.panels import system_target
+from tests.waiting import until
+
+
+@pytest.fixture(autouse=True)
+def _close_views():
+    yield
+    open_views.close_all()
+
+
+def has_ended(panel, client):
+    return not panel._system.client(client).thread.is_alive()
+
+
+@pytest.mark.parametrize("is_played", [False, True])
+@pytest.mark.parametrize("is_shared", [False, True])
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_a_call_that_outlasts_its_panel_finishes_its_job(server, monkeypatch, is_played, is_shared, is_blocked):
+    monkeypatch.setattr(system_target, "CLIENT_TIMEOUT_S", 0.05)
+    observer = redis.Redis.from_url(server.url)
+    shared = redis.Redis.from_url(server.url, socket_timeout=None, single_connection_client=True)
+    connection_id = shared.client_id()
+    may_continue = threading.Event()
+
+    def transfer():
+        store = shared if is_shared else redis.Redis.from_url(server.url, socket_timeout=None)
+        store.decrby("a", 10)
+        store.blpop("go") if is_blocked else may_continue.wait()
+        store.incrby("b", 10)
+
+    panel = Panel([transfer, server])
+    panel.repeat(transfer, per_second=100)
+    if is_played:
+        panel.play()
+    until(lambda: observer.get("a"), "the debit")
+    panel.close()
+    observer.rpush("go", 1)
+    may_continue.set()
+    until(lambda: has_ended(panel, transfer), "the client's thread to end")
+    assert observer.mget("a", "b") == [b"-10", b"10"]
+    assert shared.client_id() == connection_id
+
+
+@pytest.mark.parametrize("fault", ["none", "paused server", "blocked proxy"])
+def test_an_experiment_repairs_what_a_call_needs_and_stops_it_only_afterwards(server, monkeypatch, fault):
+    monkeypatch.setattr(system_target, "CLIENT_TIMEOUT_S", 60)
+    network = Proxy(server.url)
+    running, paused = (spawn(time.sleep, 600, name=name) for name in ("running", "paused"))
+    has_begun = threading.Event()
+    seen = []
+
+    def transfer():
+        with redis.Redis.from_url(network.url, socket_timeout=None) as store:
+            store.decrby("a", 10)
+            has_begun.set()
+            until(lambda: not paused.running, "the experiment to end")
+            seen.extend([store.incrby("b", 10), running.state])
+
+    panel = Panel([transfer, network, server, [running, paused]])
+    panel.play()
+    paused.pause()
+    panel.call(transfer)
+    until(has_begun.is_set, "the debit")
+    {"none": int, "paused server": server.nodes[0].pause, "blocked proxy": network.blackhole}[fault]()
+    panel.close()
+    assert seen == [10, "running"]
+    assert has_ended(panel, transfer) and network.closed and not running.running
+
+
+@pytest.mark.parametrize("nothing", [{"value": None}, {}])
+def test_a_reading_without_a_value_leaves_its_name_to_a_namesake(nothing):
+    first = [nothing, {"value": 3}, nothing]
+    readings = Readings([lambda: first.pop(0), lambda: {"value": 7}], on_demand=True)
+    assert [readings.latest() for _ in range(3)] == [{"value": 7}, {"value": 3, "value 2": 7}, {"value": 7}]
+    assert readings.names == ["value"]
