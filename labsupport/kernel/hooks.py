@@ -6,9 +6,11 @@ not depend on which feature a notebook happens to use first. A hook that fails i
 
 from __future__ import annotations
 
+import contextvars
 import enum
 import functools
 import sys
+import threading
 import traceback
 from collections.abc import Callable
 from typing import Any
@@ -31,6 +33,7 @@ class BeforeCell(Slot):
 
     STOP_BUTTON = "prepare the stop button"  # processes.stop_button
     EXPERIMENTS = "end the live experiment"  # view.panels.performance
+    PANEL_CONTROLS = "keep the panels' controls working during the cell"  # view.panels.subshell
     GENERATED_MODULES = "read the modules that protoc has generated"  # notebook.stale_protobuf
     BROWSER_FILTER = "prepare the cell for the browser edition"  # browser.kernel
 
@@ -75,6 +78,36 @@ def add(shell: Any, slot: Slot, hook: Hook) -> None:
 def remove(shell: Any, slot: Slot, hook: Hook) -> None:
     """Stop calling a hook that `add` has added. A hook may remove itself."""
     _hooks_of(shell)[slot].remove(hook)
+
+
+def is_in_cell(shell: Any) -> bool:
+    """Return whether the shell is running a cell's code. Any thread may ask."""
+    return getattr(shell.displayhook, "exec_result", None) is not None
+
+
+def shield_cells(shell: Any) -> None:
+    """Keep a widget's message that another thread handles from taking the output of the running cell.
+
+    IPython's events would make matplotlib show and close the cell's unfinished figure, so only the course's hooks run.
+    """
+    if "trigger" in vars(shell.events):
+        return
+    trigger = shell.events.trigger
+    request = shell.get_parent()
+
+    def shielded(event: str, *arguments: Any, **options: Any) -> None:
+        nonlocal request
+        if threading.current_thread() is threading.main_thread():
+            if event == EVENT_OF[BeforeCell]:
+                request = shell.get_parent()
+        elif is_in_cell(shell) and event in (EVENT_OF[BeforeRequest], EVENT_OF[AfterRequest]):
+            # The cell's own threads print to the latest request. The empty context leaves this thread's as it is.
+            contextvars.Context().run(shell.set_parent, request)
+            _run(_hooks_of(shell), BeforeRequest if event == EVENT_OF[BeforeRequest] else AfterRequest)
+            return
+        trigger(event, *arguments, **options)
+
+    shell.events.trigger = shielded
 
 
 def _hooks_of(shell: Any) -> dict[Slot, list[Hook]]:

@@ -6,6 +6,11 @@
 
 // A view is marked as no longer live if an idle kernel does not acknowledge an action within this time.
 const ACK_TIMEOUT_MS = 5000;
+// A view says that an action waits for the running cell if the kernel has not acknowledged it within this time.
+const WAIT_NOTICE_MS = 1500;
+const WAITING = "Your click waits until the running cell has finished. To end that cell, interrupt the kernel.";
+// Only JupyterLab and Notebook let a widget see whether a cell is running.
+const WAITING_OR_STOPPED = `${WAITING} If no cell is running, the kernel has stopped, so run the cells again.`;
 // An action in a data-auto attribute is sent this long after the page that contains it was displayed.
 const AUTO_STEP_MS = 600;
 // JupyterLab pauses for this long between two attempts to find a widget's model.
@@ -65,13 +70,26 @@ function createActionSender(model, page) {
   let ackTimer = null;
   // A dragged slider moves faster than the kernel can simulate, so only its latest value waits for its turn.
   const waitingValues = new Map();
-  const setUnresponsive = unresponsive => page.classList.toggle("lab-silent", unresponsive);
+  const notice = document.createElement("p");
+  notice.className = "lab-waiting";
+  notice.role = "status";
+  notice.style.cssText = "margin:4px 0;padding:4px 12px;border-left:5px solid #E69F00;background:#8881";
 
-  function handleAckTimeout() {
-    // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
-    const cells = [...(model.widget_manager.context?.model.cells ?? [])];
-    if (cells.some(cell => cell.executionState === "running")) ackTimer = setTimeout(handleAckTimeout, ACK_TIMEOUT_MS);
-    else setUnresponsive(true);
+  function setUnresponsive(unresponsive) {
+    page.classList.toggle("lab-silent", unresponsive);
+    notice.remove();
+  }
+
+  // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
+  function handleAckTimeout(isOverdue) {
+    const cells = model.widget_manager.context?.model.cells;
+    const mayBeBusy = !cells || [...cells].some(cell => cell.executionState === "running");
+    if (!mayBeBusy && isOverdue) return setUnresponsive(true);
+    if (mayBeBusy && !notice.isConnected && !page.classList.contains("lab-silent")) {
+      notice.textContent = cells ? WAITING : WAITING_OR_STOPPED;
+      page.after(notice);
+    }
+    ackTimer = setTimeout(handleAckTimeout, ACK_TIMEOUT_MS - WAIT_NOTICE_MS, true);
   }
 
   const session = model.widget_manager.context?.sessionContext;
@@ -102,7 +120,7 @@ function createActionSender(model, page) {
       // The widget's connection was closed when its kernel stopped.
       setUnresponsive(true);
     }
-    ackTimer ??= setTimeout(handleAckTimeout, ACK_TIMEOUT_MS);
+    ackTimer ??= setTimeout(handleAckTimeout, WAIT_NOTICE_MS, false);
   }
 
   return (action, value, isSlider) => {
@@ -141,6 +159,19 @@ function listenForActions(page, sendAction) {
   // Notebook 7 captures its shortcuts on the document, so only a listener on the window comes earlier.
   page.addEventListener("focusin", () => addEventListener("keydown", onKey, true));
   page.addEventListener("focusout", () => removeEventListener("keydown", onKey, true));
+}
+
+// The kernel acknowledges nothing for a knob, so an empty action finds out whether the knobs beside `page` must wait.
+// Return a function that removes the listeners.
+function listenToKnobs(page, sendAction) {
+  function onUse({ target }) {
+    const layout = page.closest(".widget-box");
+    const isKnob = target.closest?.("button, input, select, .slider-container") && !target.closest(".lab-live");
+    if (isKnob && layout?.contains(target)) sendAction("");
+  }
+  const listening = new AbortController();
+  for (const type of ["pointerdown", "change"]) addEventListener(type, onUse, { capture: true, signal: listening.signal });
+  return () => listening.abort();
 }
 
 // A click in an experiment selects its cell, so the Shift+Enter with which the reader moves on would run it again, and
@@ -215,6 +246,7 @@ function render({ model, el }) {
   refresh();
   const notice = page.querySelector(".lab-ended");
   new ResizeObserver(() => notice.offsetWidth && nameFirstCell(notice, model)).observe(notice);
+  return listenToKnobs(page, sendAction);
 }
 
 // ---- Workarounds for JupyterLab and anywidget ----

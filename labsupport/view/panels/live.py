@@ -15,6 +15,7 @@ from typing import Any
 
 from labsupport.errors import LabError
 from labsupport.view.cards import Card
+from labsupport.view.panels.subshell import follow_layouts, keep_responsive
 from labsupport.view.player import sources
 from labsupport.view.widget_scripts import exportable
 
@@ -31,6 +32,7 @@ class Live(Card):
     """
 
     _widget: Any = None
+    _is_threadsafe = False  # Whether `act` may run while a cell does.
 
     def controls(self) -> str:
         """Return the interactive view as HTML. Each button or input has a ``data-do`` attribute, which names the action
@@ -53,6 +55,9 @@ class Live(Card):
 
     def _clicked(self, what: str, value: Any) -> None:
         self._widget.send("heard")
+        if not what:  # The reader is about to use a knob beside the view, which the running cell may have put there.
+            follow_layouts()
+            return
         try:
             self.act(what, value)
         except LabError as error:  # An exception in a click handler would be invisible, so show it in the view.
@@ -66,6 +71,8 @@ class Live(Card):
         if self._widget is None:
             self._widget = _kind()()
             self._widget.on_msg(lambda _, told, __: self._clicked(told["do"], told.get("value")))
+            if self._is_threadsafe:
+                keep_responsive(self._widget)
         self.show()
         return exportable(self._widget)
 

@@ -1,8 +1,8 @@
 """Show a cluster, or any processes and servers, as a live map on which a click injects a fault.
 
 A click only queues a command. The panel's own thread executes it and polls the nodes several times a second, so clicks
-work while a cell awaits, and their effects appear even while a cell blocks. A simulated world is not thread-safe, so
-its commands are executed immediately instead.
+work while a cell runs (see `subshell`). A simulated world is not thread-safe, so its clicks wait for a cell that
+blocks, and its commands are executed immediately.
 """
 
 from __future__ import annotations
@@ -76,6 +76,7 @@ class Panel(Live):
         if readings and isinstance(self._target, WorldTarget):
             self._target.is_experiment = True
         self._experiment = Experiment(readings, is_simulated=not self._target.is_threadsafe)
+        self._is_threadsafe = self._target.is_threadsafe
         self._has_readings = bool(readings)
         self._performance: Performance | None = None
         self._failure = ""  # This is the error of the latest command.
@@ -194,8 +195,8 @@ class Panel(Live):
     def play(self, *knobs: Any, keep_running: bool = False) -> None:
         """Display the panel below a row of ipywidgets, as an experiment that lasts until you run another cell.
 
-        The panel then stops its processes and proxies, repairs its servers, and leaves its last picture. Its button
-        *End* does the same.
+        The panel then repairs its servers, waits up to 5 s for each client's call, stops its processes and proxies, and
+        leaves its last picture. Its button *End* does the same. No call is aborted, so give a blocking one a timeout.
 
         Args:
             knobs: The widgets.
@@ -237,7 +238,11 @@ class Panel(Live):
             self.show()
 
     def close(self) -> None:
-        """Stop updating the panel and remove its buttons. Unless you have called `play`, the system stays as it is."""
+        """Stop updating the panel, remove its buttons, and make no further calls of its clients.
+
+        A call that is in progress runs to its end in the background. Unless you have called `play`, the system stays as
+        it is.
+        """
         with ending:
             self._close()
 

@@ -22,6 +22,7 @@ from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.charts.readings import is_number
 from labsupport.view.panels.experiment import Experiment
+from labsupport.view.panels.subshell import keep_responsive
 from labsupport.view.widget_scripts import display_script
 
 HEAD_START_S = 0.7  # After Run All, the first picture is also the last, so it should have messages and readings.
@@ -61,6 +62,7 @@ class Performance:
             self._replace_earlier()
             keep_knobs_in_view()
             if not experiment.is_simulated:
+                keep_responsive(column)
                 time.sleep(HEAD_START_S)
             self._handle = display(self, display_id=True)
             hooks.add(shell, hooks.BeforeCell.EXPERIMENTS, _before_cell)

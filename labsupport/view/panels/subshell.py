@@ -1,0 +1,57 @@
+"""Let the controls of a real system's panel work while a cell blocks the kernel's main thread.
+
+JupyterLab sends a widget's messages to a subshell, which is another thread. ipykernel 7.4 redirects them to the main
+thread, where they would wait for the cell. This module undoes that while a cell blocks, through a private name of
+the widget's comm. Without that name or without subshells, a click waits, and live.js says so.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import weakref
+from collections.abc import Iterator
+from typing import Any
+
+from labsupport.kernel import hooks
+from labsupport.processes import widget_callbacks
+from labsupport.processes.notebook_kernel import ipython_shell
+
+_views: weakref.WeakSet[Any] = weakref.WeakSet()
+
+
+def keep_responsive(view: Any) -> None:
+    """Handle a thread-safe view's clicks during a cell."""
+    shell = ipython_shell()
+    if hasattr(getattr(getattr(shell, "kernel", None), "io_loop", None), "asyncio_loop"):
+        _views.add(view)
+        for widget in _within(view):
+            _reroute(widget.comm, shell)
+        hooks.shield_cells(shell)
+        hooks.add(shell, hooks.BeforeCell.PANEL_CONTROLS, follow_layouts)
+
+
+def follow_layouts(cell: object = None) -> None:
+    """Treat the widgets that share a layout with a responsive view like that view."""
+    for layout in widget_callbacks._widgets().copy().values():
+        if any(widget in _views for widget in _within(layout)):
+            for widget in _within(layout):
+                _reroute(widget.comm, ipython_shell())
+
+
+def _within(widget: Any) -> Iterator[Any]:
+    yield widget
+    for child in widget.children if widget.has_trait("children") else ():
+        if hasattr(child, "comm"):
+            yield from _within(child)
+
+
+def _reroute(comm: Any, shell: Any) -> None:
+    main_loop = shell.kernel.io_loop.asyncio_loop
+
+    def subshell_for(data: object, requested: str | None) -> str | None:
+        # A cell that awaits leaves the main loop free, and its callbacks may rely on running there.
+        is_blocked = hooks.is_in_cell(shell) and asyncio.current_task(main_loop) is not None
+        return requested if is_blocked else None
+
+    if hasattr(comm, "_reply_subshell_for"):
+        comm._reply_subshell_for = subshell_for

@@ -1,0 +1,141 @@
+"""A panel's buttons and knobs work while the reader's own cell runs, or the panel says that they wait."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.view.in_jupyterlab.playing import Player, cells_of
+from tests.waiting import until
+
+RETRY = """def retry(call):
+    while True:
+        try:
+            return call()
+        except Exception:
+            time.sleep(0.2)
+"""
+# For each notebook of the tour: the button that injects a fault, and a statement that waits for the repair.
+WAITS = {
+    1: ("Pause Redis", "store.lrange('orders', 0, -1)"),
+    2: ("Kill server", "retry(client)"),
+    3: ("Pause auditor", "await publish('cards.lima.ordered', '#77'); staff[2].expect('#77')"),
+    4: (
+        "Cut redis-0 – redis-2",
+        "connect(nodes['redis-0']).set('k', 1)\nwhile not connect(nodes['redis-2']).get('k'): pass",
+    ),
+    5: ("Pause Redis", "store.get('leader')"),
+    6: ("Kill RabbitMQ", "retry(lambda: produce('jobs', '1'))"),
+    7: ("Pause api", "retry(lambda: order_card('my-order', 'Ada'))"),
+}
+REPAIRS = {"Pause": "Resume", "Kill": "Restart", "Cut": "Heal"}
+OWN_LAYOUT = """import time, ipywidgets as widgets
+from labsupport import Panel, spawn
+process = spawn(time.sleep, 600)
+greet = widgets.Button(description="Greet")
+clicks = []
+greet.on_click(clicks.append)
+panel = Panel([process])
+widgets.VBox([greet, panel.widget])"""
+
+
+def begin(page, index, code, setup=""):
+    """Insert a cell of the reader's own, and return it as soon as it has run `setup`."""
+    script = """([index, source]) => {
+        const notebook = window.jupyterapp.shell.currentWidget.content;
+        notebook.model.sharedModel.insertCell(index, {cell_type: "code", source});
+        notebook.activeCellIndex = index;
+        void window.jupyterapp.commands.execute("notebook:run-cell");
+    }"""
+    page.evaluate(script, [index, f"{setup}\nprint('Begun', flush=True)\n{code}\nprint('Finished')"])
+    cell = page.locator(".jp-Cell").nth(index)
+    expect(cell.locator(".jp-Cell-outputArea")).to_contain_text("Begun")
+    return cell
+
+
+def expect_finished(cell):
+    expect(cell.locator(".jp-InputPrompt")).to_have_text(re.compile(r"\d"))
+    expect(cell.locator(".jp-Cell-outputArea")).to_contain_text("Finished")
+
+
+def test_buttons_and_knobs_work_while_a_cell_blocks(open_notebook, screenshot):
+    """This pins the private name that `labsupport.view.panels.subshell` uses."""
+    player = Player(open_notebook, 1)
+    player.do("Pause", "Redis")
+    setup = """import concurrent.futures, matplotlib.pyplot as plt
+add.on_click(lambda button: print("Said by the callback"))
+plt.plot([1, 4, 2])"""
+    code = """redis.Redis.from_url(server.url, socket_timeout=None).ping()
+assert rate.value == 5 and len(workers) == 2
+concurrent.futures.ThreadPoolExecutor().submit(print, "Said by a thread").result()"""
+    cell = begin(player.page, len(player.ids), code, setup)
+    player.turn("Orders per second", 5)
+    player.button("Add a worker").click()
+    expect(player.box("worker-2")).to_be_visible()
+    live_output = player.page.locator(".jp-Cell-outputArea").nth(player.ids.index("live"))
+    expect(live_output).to_contain_text("Said by the callback")
+    expect(cell.locator(".jp-InputPrompt")).to_have_text("[*]:")
+    screenshot(player.page, "busy-cell")
+    player.do("Resume", "Redis")
+    expect_finished(cell)
+    expect(cell.locator(".jp-Cell-outputArea img")).to_have_count(1)
+    assert "Said by a thread" in cell.locator(".jp-Cell-outputArea").inner_text()
+
+
+def test_without_subshells_the_panel_says_that_a_click_waits(open_notebook, screenshot, tmp_path):
+    notebook = open_notebook(OWN_LAYOUT)
+    page = notebook.page
+    page.evaluate("window.jupyterapp.shell.currentWidget.sessionContext.session.kernel.commsOverSubshells = 'disabled'")
+    assert notebook.run_all()
+    notice = page.get_by_text("Your click waits until the running cell has finished.")
+    for index, name in enumerate(["Greet", "Kill sleep"], 1):
+        gate = tmp_path / name
+        cell = begin(page, index, f"import os\nwhile not os.path.exists({str(gate)!r}): time.sleep(0.05)")
+        page.get_by_role("button", name=name).click()
+        expect(notice).to_be_visible()
+        screenshot(page, f"click-waits-{index}")
+        gate.touch()
+        expect_finished(cell)
+        expect(notice).to_have_count(0)
+    expect(page.get_by_role("button", name="Restart sleep")).to_be_enabled()
+
+
+@pytest.mark.long
+def test_a_knob_in_the_readers_own_layout_works_while_a_cell_blocks_or_awaits(open_notebook):
+    notebook = open_notebook(OWN_LAYOUT)
+    assert notebook.run_all()
+    greet = notebook.page.get_by_role("button", name="Greet")
+    cell = begin(notebook.page, 1, "while not clicks: time.sleep(0.05)")
+    greet.click()
+    expect_finished(cell)
+    awaits = """import asyncio
+loop = asyncio.get_running_loop()
+clicked = loop.create_future()
+greet.on_click(lambda button: clicked.set_result(asyncio.get_running_loop()))
+loop.call_soon(print, "Awaiting")
+assert await clicked is loop"""
+    cell = begin(notebook.page, 2, awaits)
+    expect(cell.locator(".jp-Cell-outputArea")).to_contain_text("Awaiting")
+    greet.click()
+    expect_finished(cell)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("number", WAITS)
+def test_a_waiting_cell_ends_after_the_repair(open_notebook, number):
+    fault, statement = WAITS[number]
+    action, part = fault.split(" ", 1)
+    names = list(cells_of(number, "code"))
+    player = Player(open_notebook, number, needs=" ".join(names[: names.index("live")]))
+    player.button(fault).click()
+    repair = player.button(f"{REPAIRS[action]} {part}")
+    until(
+        lambda: any(
+            note.startswith(("link", action.lower())) and "..." not in note for note in player.real("panel.notes")
+        )
+    )
+    cell = begin(player.page, len(player.ids), f"import time\n{RETRY}{statement}")
+    player.page.wait_for_timeout(1000)
+    expect(cell.locator(".jp-InputPrompt")).to_have_text("[*]:")
+    repair.click()
+    expect_finished(cell)
