@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import inspect
 import threading
 from collections.abc import Callable
@@ -34,9 +33,3 @@ def _may_have_event_loop() -> bool:
     with contextlib.suppress(RuntimeError):
         return bool(asyncio.get_running_loop())
     return threading.current_thread() is threading.main_thread()
-
-
-def interrupt(thread: threading.Thread) -> None:
-    """Raise `SystemExit` in a thread. One that is blocked gets it when it wakes up, before it can do anything else."""
-    if thread.is_alive():
-        ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread.ident or 0), ctypes.py_object(SystemExit))

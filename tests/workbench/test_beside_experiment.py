@@ -1,14 +1,11 @@
-"""A reader's cell runs beside a live experiment, any other cell ends it, and nothing of it outlives its end."""
+"""A reader's cell runs beside a live experiment, and any other cell ends it."""
 
 import asyncio
 import random
-import threading
-import time
 import uuid
 
 import nbformat
 import pytest
-import redis
 from nbformat.v4 import new_code_cell, new_notebook
 
 from labsupport import Node, Panel, Sliders, World
@@ -155,45 +152,6 @@ def test_the_course_names_all_its_cells_and_its_experiments_keep_running():
     assert plays and all("keep_running=True" in line for line in plays)
 
 
-@pytest.mark.parametrize("design", ["own", "shared", "persistent", "async", "sleepy"])
-def test_a_client_ends_with_its_experiment(server, design):
-    store = redis.Redis.from_url(server.url, socket_timeout=None)
-    store.ping()
-    asleep, woken = threading.Event(), threading.Event()
-
-    def own():
-        redis.Redis.from_url(server.url, socket_timeout=None).blpop("jobs")
-
-    def persistent():
-        while True:
-            try:
-                own()
-            except Exception:
-                time.sleep(0.01)
-
-    async def awaiting():
-        await redis.asyncio.Redis.from_url(server.url, socket_timeout=None).blpop("jobs")
-
-    def sleepy():
-        asleep.set()
-        woken.wait()
-        store.lpop("jobs")
-
-    designs = {"own": own, "shared": lambda: store.blpop("jobs"), "persistent": persistent, "async": awaiting}
-    client = designs.get(design, sleepy)
-    observer = redis.Redis.from_url(server.url)
-    panel = Panel([client, server])
-    panel.repeat(client)
-    panel.play()
-    until(lambda: asleep.is_set() or observer.info("clients")["blocked_clients"], "the client to block")
-    panel.close()
-    until(lambda: not observer.info("clients")["blocked_clients"], "the server to drop the client")
-    store.rpush("jobs", 1)
-    woken.set()
-    until(lambda: not panel._system.client(client).thread.is_alive(), "the client's thread to end")
-    assert store.lpop("jobs") == b"1"
-
-
 def test_async_readings_and_challenges_are_awaited(server):
     async def depth():
         await asyncio.sleep(0)
@@ -253,23 +211,3 @@ def test_a_new_process_belongs_to_the_experiment_although_a_newer_panel_is_open(
     output = kernel.run(f"from unittest import mock\nwith {in_callback}: start('extra')\nreport()", ADDED[1])
     assert output.stdout == "running ['extra', 'worker'] ['extra', 'worker']\n"
     assert kernel.run("other.close(); report()", "next").stdout == "running [] []\n"
-
-
-def test_ending_a_client_spares_an_event_loop_that_it_has_woken(server):
-    loop = asyncio.new_event_loop()
-    has_called, may_return = threading.Event(), threading.Event()
-
-    def client():
-        loop.call_soon_threadsafe(int)
-        has_called.set()
-        may_return.wait()
-
-    panel = Panel([client, server])
-    panel.call(client)
-    until(has_called.is_set, "the client's call")
-    panel.close()
-    may_return.set()
-    try:
-        assert loop._csock.send(b"\0") == 1  # Other threads wake the loop through this socket.
-    finally:
-        loop.close()
