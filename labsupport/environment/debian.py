@@ -32,6 +32,7 @@ Acquire::Languages "none";
 Debug::NoLocking "true";
 """
 UNREACHABLE = "Connection failed|timed out|Could not connect|Unable to connect"
+NOT_LISTED = "Unable to locate package|has no installation candidate"
 RABBITMQ = "rabbitmq-server"
 # Erlang loads its libraries from one directory, so the parts that the machine already has must be unpacked too.
 INSTALLED_ERLANG = "?and(?installed,?name(^erlang-))"
@@ -131,10 +132,20 @@ def _download(packages: Sequence[str], scratch: Path, line: StatusLine) -> list[
         # The machine's package lists are missing or outdated, and only root can update them.
         apt_get += ["-o", f"Dir::State::Lists={scratch}/lists"]
         line.phase("downloading the package lists")
-        with contextlib.suppress(InstallError):  # An unrelated repository may be unreachable.
-            _run(*apt_get, "update")
+        try:
+            # Without this option, a list that cannot be fetched is only a warning.
+            _run(*apt_get, "-o", "APT::Update::Error-Mode=any", "update")
+            missing_list = None
+        except InstallError as update_error:  # Its repository may be unrelated, so the download decides.
+            missing_list = update_error
         line.phase("downloading")
-        _run(*apt_get, *download)
+        try:
+            _run(*apt_get, *download)
+        except InstallError as second_error:
+            # apt cannot locate a package whose list it could not fetch.
+            if missing_list and re.search(NOT_LISTED, str(second_error)):
+                raise missing_list from None
+            raise
     return sorted((scratch / "archives").glob("*.deb"))
 
 

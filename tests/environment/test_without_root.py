@@ -10,6 +10,7 @@ import io
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tarfile
@@ -265,6 +266,30 @@ def test_a_debian_package_is_unpacked_with_its_missing_dependency_although_the_l
     pin.install_program()
     assert pin.find()[1:] == ("2.1.0", "the package demo-server")
     assert os.listdir(tmp_path / "state/lists") == ["partial"]
+
+
+@needs_apt
+def test_a_list_that_cannot_be_fetched_is_the_reason_for_a_missing_package_but_no_obstacle(tmp_path, monkeypatch):
+    write_program(tmp_path / "demo-server/usr/sbin/demo-server", script("2.1.0"))
+    publish_for_apt(tmp_path, monkeypatch, {"demo-server": ""})
+    sources = tmp_path / "etc/sources.list"
+    working = sources.read_text()
+    (tmp_path / "etc/apt.conf.d/retries").write_text('Acquire::Retries "0";')
+
+    def download(package, attempt):
+        with StatusLine("Demo") as line:
+            return debian._download([package], tmp_path / attempt, line)
+
+    with pytest.raises(program_cache.InstallError, match="Unable to locate package other"):
+        download("other", "online")
+    with socket.socket() as refusing:  # apt-get only warns about this, as about a name that it cannot resolve.
+        refusing.bind(("127.0.0.1", 0))
+        unreachable = f"deb [trusted=yes] http://127.0.0.1:{refusing.getsockname()[1]} ./\n"
+        sources.write_text(unreachable)
+        with pytest.raises(program_cache.InstallError, match=r"Failed to fetch.*Could not connect"):
+            download("demo-server", "offline")
+        sources.write_text(unreachable + working)
+        assert len(download("demo-server", "partly")) == 1
 
 
 @needs_apt
