@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import re
+from unittest import mock
 
+import nbformat
 import pytest
 
 from tests.lessons.kernel import ROOT
@@ -209,3 +211,13 @@ with mock.patch.object(broker, "_rejoin", side_effect=InterruptedError):
     assert "AMQPConnectionError" in error and "may still be starting" in " ".join(advice)
     rabbitmq.run("mine", "os.kill(broker.nodes[0].pid, signal.SIGCONT)")
     rabbitmq.run_cleanly("many-run", "many-run-saw", "shop")
+
+
+def test_reading_a_partition_that_gets_no_leader_says_so():
+    cells = nbformat.read(ROOT / "solutions/05_kafka.ipynb", 4).cells
+    names = {name: mock.MagicMock() for name in ("Consumer", "TopicPartition", "time")}
+    names |= {"cluster": mock.Mock(options={}), "KafkaException": ConnectionError}
+    names["Consumer"]().__enter__().get_watermark_offsets.side_effect = ConnectionError
+    exec(next(cell.source for cell in cells if cell.id == "everything"), names)
+    with pytest.raises(TimeoutError, match="No leader of orders"):
+        names["read_partition"]("orders")
