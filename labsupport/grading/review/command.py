@@ -8,8 +8,10 @@ import contextlib
 import threading
 import webbrowser
 
+from labsupport import locations
+from labsupport.grading import review_advice
 from labsupport.grading.review.desk import Desk
-from labsupport.grading.review.server import Server
+from labsupport.grading.review.server import LOOPBACK, Server
 from labsupport.processes import garbage
 
 
@@ -19,15 +21,19 @@ def main(arguments: argparse.Namespace) -> int:
     desk = Desk(arguments.out)
     with desk.current():
         print(f"Learners in {desk.out}: {len(desk.owners)}. Press Ctrl-C to stop the review.")
+    ip = getattr(arguments, "ip", None)
+    if locations.IN_COMPOSE and not ip:
+        print("Your browser cannot reach this container's 127.0.0.1. Stop the review, and run this outside it:")
+        print(f"    {review_advice.command_for(arguments.out)}")
     with contextlib.suppress(KeyboardInterrupt):
-        asyncio.run(_serve(desk, arguments.port, opens_browser=not arguments.no_browser))
+        asyncio.run(_serve(desk, arguments.port, opens_browser=not arguments.no_browser, ip=ip or LOOPBACK))
     if desk.has_unexported:
         print(f"\nYour decisions are saved. To bring the exported files up to date, run grade --out {desk.out}")
     return 0
 
 
-async def _serve(desk: Desk, port: int, opens_browser: bool) -> None:
-    server = Server(desk, port)
+async def _serve(desk: Desk, port: int, opens_browser: bool, ip: str = LOOPBACK) -> None:
+    server = Server(desk, port, ip)
     print(f"Open {server.url}", flush=True)
     if opens_browser:  # Some browsers return only when they are closed.
         threading.Thread(target=webbrowser.open, args=[server.launch_url], daemon=True).start()

@@ -1,4 +1,4 @@
-"""Serve the review on the loopback interface, to the browser that has its token.
+"""Serve the review to a browser that has its token, and that asks for the loopback address.
 
 The token is the first part of every path. A cookie would also be sent to every other server on this machine. Requests
 are handled one at a time, so the `Desk` needs no lock against threads.
@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import errno
 import secrets
+import socket
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -38,20 +40,24 @@ HEADERS = {
 
 
 class Server:
-    """Listens in the running event loop.
+    """Listens in the running event loop. In a container, `ip` is the address that its published port leads to.
 
     Attributes:
         url: The address of the queue.
         launch_url: An address that leads there once. Other users can read it in the browser's command line.
     """
 
-    def __init__(self, desk: Desk, port: int) -> None:
+    def __init__(self, desk: Desk, port: int, ip: str = LOOPBACK) -> None:
         self.desk = desk
         self.token = secrets.token_hex(24)
         self.launch_token = secrets.token_hex(24)
         try:
-            sockets = tornado.netutil.bind_sockets(port, LOOPBACK)
-        except OSError as error:
+            sockets = tornado.netutil.bind_sockets(port, ip)
+        except (OSError, UnicodeError) as error:
+            if isinstance(error, (socket.gaierror, UnicodeError)) or error.errno == errno.EADDRNOTAVAIL:
+                raise LearnerError(
+                    f"{ip} is not an address of this machine.", do="leave out --ip, or pass 0.0.0.0 in a container"
+                ) from None
             raise LearnerError(f"Port {port} cannot be used: {error.strerror}.", do="leave out --port") from None
         routes: list = [(r"/([^/]*)/?(.*)", _Handler, {"server": self})]
         # The default log would print the token and the learners' names.
