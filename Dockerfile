@@ -27,6 +27,7 @@ COPY --chown=learner labsupport labsupport
 COPY --chown=learner lessons/idl lessons/idl
 RUN python3 -m labsupport fetch && "$LAB_IMAGE_VENV/bin/uv" cache clean
 
-ENV PATH=$LAB_IMAGE_VENV/bin:$PATH LANG=C.UTF-8
+# Without SHELL, JupyterLab's terminal runs dash, which has no history or completion.
+ENV PATH=$LAB_IMAGE_VENV/bin:$PATH LANG=C.UTF-8 SHELL=/bin/bash
 EXPOSE 8888
 CMD ["python3", "-m", "labsupport", "lab", "--no-browser", "--ip", "0.0.0.0", "--port", "8888"]

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import locations
-from labsupport.environment import diagnosis, isolate, jupyter_settings, kernel_startup, terminal
+from labsupport.environment import container, diagnosis, isolate, jupyter_settings, kernel_startup, terminal
 from labsupport.environment.packages import ROOT
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
@@ -103,6 +103,7 @@ def extend(server: Any, lessons: Path, course_map: Callable[[str], str]) -> None
 def prepare(environment: MutableMapping[str, str]) -> None:
     """Let kernels import labsupport, prefer this environment's kernel to others of its name, and add our defaults."""
     jupyter_settings.drop_foreign_variables(environment)
+    environment.update(container.jupyter_variables(environment))
     if "JUPYTER_PATH" in environment:  # Its kernels would come before this environment's.
         _prepend(environment, "JUPYTER_PATH", Path(sys.prefix, "share", "jupyter"))
     if not locations.INSTALLED:

@@ -7,7 +7,6 @@ first. The shell therefore gets a startup file that restores the course's folder
 from __future__ import annotations
 
 import os
-import shutil
 import sysconfig
 from pathlib import Path
 from typing import Any
@@ -40,13 +39,20 @@ def shell_command(command: list[str], launchers: Path) -> list[str]:
     name = Path(shell).name
     if name == "bash":
         variables["LAB_LOGIN_SHELL"] = "1" if options else ""  # A real login shell would ignore --rcfile.
-        options = ["--rcfile", str(STARTUP_FILES / "bashrc")]
+        options = ["--rcfile", _copy("bashrc", launchers)]
     elif name == "zsh":
-        shutil.copyfile(STARTUP_FILES / "zshenv", launchers / ".zshenv")
+        _copy("zshenv", launchers)
         variables |= {"LAB_USER_ZDOTDIR": os.environ.get("ZDOTDIR", ""), "ZDOTDIR": str(launchers)}
     elif name in ("sh", "dash"):
         own_file = os.environ.get("LAB_USER_ENV", os.environ.get("ENV", ""))
-        variables |= {"LAB_USER_ENV": own_file, "ENV": str(STARTUP_FILES / "shrc")}
+        variables |= {"LAB_USER_ENV": own_file, "ENV": _copy("shrc", launchers)}
     else:
         return command
     return ["/usr/bin/env", *(f"{variable}={value}" for variable, value in variables.items()), shell, *options]
+
+
+def _copy(name: str, launchers: Path) -> str:
+    """Return a copy of a startup file, without the line endings of a Windows clone, which no shell accepts."""
+    copy = launchers / f".{name}"
+    copy.write_text((STARTUP_FILES / name).read_text("utf-8"), "utf-8")
+    return str(copy)

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import sqlite3
 import warnings
 from typing import Any
+
+from labsupport.environment import container
 
 
 def carry(original: bytes, merged: bytes) -> None:
@@ -26,7 +29,8 @@ def _sign_if_trusted(original: bytes, merged: bytes) -> None:
     import nbformat.sign
     from jupyter_core.paths import jupyter_data_dir
 
-    notary = nbformat.sign.NotebookNotary(data_dir=jupyter_data_dir())
+    data_dir = container.jupyter_variables(os.environ).get("JUPYTER_DATA_DIR") or jupyter_data_dir()
+    notary = nbformat.sign.NotebookNotary(data_dir=data_dir)
     with contextlib.closing(notary.store), contextlib.suppress(nbformat.ValidationError), warnings.catch_warnings():
         warnings.simplefilter("ignore")
         if notary.check_signature(nbformat.reads(original.decode(), 4)):

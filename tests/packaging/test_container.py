@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import fnmatch
 import json
+import os
 import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import yaml
 
 from labsupport import cli, locations
-from labsupport.environment import ROOT, lab
+from labsupport.environment import ROOT, container, lab, terminal
+from labsupport.grading import review_advice
 from labsupport.publish import edition, release
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
@@ -93,3 +96,75 @@ def test_the_images_user_can_have_the_id_of_root():
 def test_a_grading_worker_gets_time_to_finish_its_notebooks():
     worker = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["grading-worker"]
     assert worker["stop_grace_period"].endswith("h")
+
+
+@pytest.fixture
+def in_image(tmp_path, monkeypatch):
+    """Return the variables of a container whose home and course are in `tmp_path`."""
+    (tmp_path / "course").mkdir()
+    monkeypatch.setattr(locations, "COURSE", tmp_path / "course")
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    return {locations.IMAGE_VENV_VARIABLE: VENV}
+
+
+def test_jupyter_keeps_its_files_in_the_course_but_its_tokens_in_the_container(in_image, tmp_path):
+    lab.prepare(in_image)
+    for name in ("JUPYTER_DATA_DIR", "JUPYTER_CONFIG_DIR", "JUPYTERLAB_WORKSPACES_DIR"):
+        assert Path(in_image[name]).is_dir() and Path(in_image[name]).is_relative_to(
+            locations.COURSE / container.FOLDER
+        )
+    assert Path(in_image["JUPYTER_RUNTIME_DIR"]).is_relative_to(tmp_path / "home")
+    assert f"{container.FOLDER}/" in (ROOT / ".gitignore").read_text().split()
+    assert edition.NOT_GIVEN_OUT.search(f"{container.FOLDER}/data/notebook_secret")
+
+
+def test_the_files_that_an_earlier_release_left_in_the_container_are_taken_over_once(in_image, tmp_path):
+    earlier = tmp_path / "home/.local/share/jupyter"
+    (earlier / "runtime").mkdir(parents=True)
+    for key in ("first", "second"):
+        (earlier / "notebook_secret").write_text(key)
+        kept = Path(container.jupyter_variables(in_image)["JUPYTER_DATA_DIR"])
+        assert {path.name: path.read_text() for path in kept.iterdir()} == {"notebook_secret": "first"}
+
+
+def test_jupyters_folders_stay_outside_the_image_and_if_they_are_chosen_or_cannot_be_moved(in_image, monkeypatch):
+    assert container.jupyter_variables({}) == {}
+    chosen = container.jupyter_variables(in_image | {"JUPYTER_DATA_DIR": "/data", "SHELL": "/bin/sh"})
+    assert set(chosen) == {"JUPYTER_CONFIG_DIR", "JUPYTERLAB_WORKSPACES_DIR"}
+    monkeypatch.setattr(os, "access", lambda path, mode: False)
+    assert container.jupyter_variables(in_image) == {"SHELL": "/bin/bash"}
+    assert "SHELL=/bin/bash" in arguments_of("ENV")[-1]
+
+
+@pytest.mark.parametrize("shell", ["bash", "sh"])
+def test_a_terminal_starts_in_a_clone_with_windows_line_endings(shell, tmp_path, monkeypatch):
+    for path in terminal.STARTUP_FILES.iterdir():
+        (tmp_path / path.name).write_text(path.read_text(), newline="\r\n")
+    monkeypatch.setattr(terminal, "STARTUP_FILES", tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    command = [*terminal.shell_command([shell], tmp_path), "-i"]
+    shown = subprocess.run(command, input=b"echo $PATH\n", capture_output=True, start_new_session=True).stdout
+    assert f"{tmp_path}:".encode() in shown and b"\r" not in shown
+
+
+def test_git_for_windows_checks_out_unix_line_endings_and_keeps_a_spreadsheets(tmp_path):
+    files = {"README.md": b"a\nb\n", "grades.csv": b"a\r\nb\r\n", "picture.png": b"\0\r\n"}
+    shutil.copy(ROOT / ".gitattributes", tmp_path)
+    for name, data in files.items():
+        (tmp_path / name).write_bytes(data)
+    for words in ("init", "-c core.autocrlf=false add .", "-c core.autocrlf=true checkout-index --all --prefix=new/"):
+        subprocess.run(["git", *words.split()], cwd=tmp_path, check=True, capture_output=True)
+    assert {name: (tmp_path / "new" / name).read_bytes() for name in files} == files
+
+
+def test_the_command_for_a_review_is_the_manuals_and_fits_the_next_container(tmp_path, monkeypatch):
+    assert review_advice.command_for(Path("my results")) == "python3 -m labsupport review 'my results'"
+    (tmp_path / "lessons").mkdir()
+    monkeypatch.setattr(locations, "IN_COMPOSE", True)
+    monkeypatch.setattr(locations, "COMPOSE_MOUNT", tmp_path)
+    monkeypatch.setattr(Path, "is_mount", lambda path: path in (tmp_path, Path("/term"), Path("/")))
+    monkeypatch.chdir(tmp_path / "lessons")
+    assert review_advice.command_for(Path("results")) in (ROOT / "docs/install.md").read_text().splitlines()
+    assert " -v YOUR_FOLDER:/term lab " in review_advice.command_for(Path("/term/results"))
+    monkeypatch.chdir(tmp_path)
+    assert f" review {tmp_path}/results " in review_advice.command_for(Path("results"))

@@ -6,6 +6,7 @@ import nbformat.sign
 import pytest
 
 from labsupport import locations
+from labsupport.environment import lab
 from labsupport.workspace import carry_over, commands
 from labsupport.workspace.folder import opened
 from tests.workspace.clones import CHECKOUT, write
@@ -46,6 +47,21 @@ def test_a_merged_notebook_is_trusted_only_if_its_original_was(was_trusted, dest
         if destination == "new":
             carry_over.carry_over(tmp_path / "old", folder)
     assert notary.check_signature(nbformat.read(folder.path / LESSON, 4)) == was_trusted
+
+
+def test_an_update_in_a_new_container_uses_the_key_of_jupyterlabs_container(tmp_path, monkeypatch):
+    monkeypatch.setattr(locations, "COURSE", tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    monkeypatch.delenv("JUPYTER_DATA_DIR", raising=False)
+    monkeypatch.setenv(locations.IMAGE_VENV_VARIABLE, "anywhere")
+    variables = {locations.IMAGE_VENV_VARIABLE: "anywhere"}
+    lab.prepare(variables)
+    notary = nbformat.sign.NotebookNotary(data_dir=variables["JUPYTER_DATA_DIR"])
+    with contextlib.closing(notary.store):
+        update(tmp_path, FIRST)
+        notary.sign(solve(tmp_path))
+        update(tmp_path, SECOND)
+        assert notary.check_signature(nbformat.read(tmp_path / LESSON, 4))
 
 
 @pytest.mark.parametrize("foreign", ["output", "widgets"])
