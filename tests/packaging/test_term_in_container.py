@@ -38,7 +38,6 @@ NAME = "Quillon Marsh"
 ANSWER = """def live_workers(heartbeats, now, timeout):
     return [q7 for q7 in heartbeats if now - heartbeats[q7] <= timeout]"""
 CORRECTION = "The instructor has corrected this."
-ARROW = ".jp-OutputArea svg text:has-text('RPUSH'):visible"  # Jupyter removes SVG from an untrusted notebook.
 DARK = "body[data-jp-theme-name='JupyterLab Dark']"
 
 
@@ -107,8 +106,8 @@ def solve(page, course):
     learner = Learner(page, "container")
     learner.wait_for_kernel()
     page.get_by_role("heading", level=1, name="Tour 1").click()
-    learner.run_down_to("rush-text")
-    learner.sees("diagram", learner.scroll_to("first-order").locator(ARROW).first)
+    learner.run_down_to("saw")
+    sees_chart(learner)
     expect(learner.answer(ANSWER, "T-1")).to_contain_text("PASS T.1")
     learner.save()
     page.get_by_role("menuitem", name="Settings").click()
@@ -145,5 +144,13 @@ def find_earlier_work(page):
     learner = Learner(page, "new-container")
     learner.wait_for_kernel()
     expect(page.locator(DARK)).to_be_attached()
-    learner.sees("diagram", learner.scroll_to("first-order").locator(ARROW).first)
+    sees_chart(learner)
     learner.sees("pass", learner.scroll_to("check-T-1").get_by_text("PASS T.1"))
+
+
+def sees_chart(learner):
+    """Jupyter removes SVG from the outputs of a notebook that it does not trust."""
+    learner.scroll_to("failure")
+    chart = learner.cell("failure").locator(".jp-OutputArea-output svg:visible").first
+    chart.scroll_into_view_if_needed()
+    learner.sees("chart", chart)
