@@ -75,9 +75,9 @@ def test_a_term_in_the_container(tmp_path):
             find_earlier_work(new_page(address))
 
     with zipfile.ZipFile(instructor / "course.zip") as archive:
-        files = {name: name.encode() + archive.read(name) for name in archive.namelist()}
-    private = re.compile(f"{NAME}|for q7 in|/results/|/submissions/|{container.FOLDER}/data".encode())
-    assert [name for name, data in files.items() if "/lessons/" in name and private.search(data)] == []
+        names = archive.namelist()
+        assert [name for name in names if re.search(f"lessons/(results|submissions)/|{container.FOLDER}", name)] == []
+        assert [name for name in names if re.search(f"{NAME}|for q7 in".encode(), archive.read(name))] == []
 
 
 def hand_over(folder):
