@@ -14,16 +14,15 @@ import io
 import json
 import os
 import secrets
-import shlex
 import sys
 from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from labsupport import environment, locations, services
+from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.grading import collect, migration, records
+from labsupport.grading import collect, migration, records, review_advice
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
@@ -286,7 +285,7 @@ def _show(found: Results, out: Path) -> None:
         print(f"Earlier warnings that still apply: {len(known_warnings)}. The class page lists them.")
     if found.learners or found.needs_review:
         print(f"Graded with seed {found.seed}. The results are in {out}, with an overview in index.html.")
-    review = f"{locations.PROGRAM} review {shlex.quote(str(out))}"
+    review = review_advice.command_for(out)
     if not found.needs_review:
         print("All submissions were graded." if found.learners else f"There are no marks yet. See {out / 'term.toml'}.")
         if found.learners:

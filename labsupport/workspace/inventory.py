@@ -18,7 +18,7 @@ from labsupport.workspace.repository import Repository, is_clone
 GENERATED = re.compile(
     r"\.(git|venv|lab-.*|ipynb_checkpoints|\w+_cache|hypothesis|DS_Store|.*\.partial)|__pycache__|.*\.(pyc|egg-info)"
 )
-CHECKOUT_FILES = {*edition.FOR_LEARNERS, ".github", ".gitignore", ".dockerignore"} - {"lessons"}
+CHECKOUT_FILES = {*edition.FOR_LEARNERS, ".github", ".gitignore", ".gitattributes", ".dockerignore"} - {"lessons"}
 # A working folder may lie among unrelated files, so larger entries beside lessons/ are named instead of copied.
 MAX_ENTRY_BYTES = 50_000_000
 
