@@ -1,7 +1,8 @@
 """Keep earlier versions of each notebook's text in backups/saved-text/, as notebooks without outputs.
 
-A notebook has at most `MAX_VERSIONS` versions. The latest `RECENT_VERSIONS` always stay. Of the others, the first to be
-removed is the one with the least text that its successor lacks, so typing does not push out a deleted answer.
+Once a notebook has `MAX_VERSIONS` versions, each new one replaces an old one. The latest `RECENT_VERSIONS` always stay.
+Of the others, the first to be removed is the one with the least text that its successor lacks, so typing does not push
+out a deleted answer. A rename removes none, even if the new name has versions already.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import functools
 import itertools
 import json
 import math
+import os
 import re
 from pathlib import Path
 from typing import Any
@@ -20,6 +22,7 @@ from labsupport.publish import backups
 
 MAX_VERSIONS = 40
 RECENT_VERSIONS = 15
+CACHED_VERSIONS = 4 * MAX_VERSIONS  # A rename can join the versions of several notebooks.
 FRAGMENT_LENGTH = 4  # Texts are compared as sets of substrings of this length.
 VERSION_NAME = re.compile(r"version-(\d+)\.ipynb")
 UNREADABLE_NAME = "unreadable.txt"
@@ -41,6 +44,27 @@ class SavedText:
         paths = [path for path in self._folder.glob("*.ipynb") if VERSION_NAME.fullmatch(path.name)]
         return sorted(paths, key=_number)
 
+    def earlier_versions(self, present: Any) -> list[tuple[Path, list[str]]]:
+        """Return the versions that differ from the notebook `present`, oldest first, each with its removed lines.
+
+        Of consecutive versions that differ only in their folding or their kernel, this returns the last.
+
+        Raises:
+            ValueError: `present` is not the JSON of a notebook.
+        """
+        now = _edited_parts(_text_of(present))
+        stored = {}
+        for version in self.versions():
+            with contextlib.suppress(ValueError):  # A damaged version cannot be opened.
+                stored[version] = _edited_parts(_text_of(json.loads(version.read_bytes())))
+        steps = itertools.pairwise([*stored.values(), now])
+        oldest = next(iter(stored.values()), now)
+        return [
+            (version, _removed_lines(text, successor, oldest))
+            for version, (text, successor) in zip(stored, steps, strict=True)
+            if text not in (successor, now)
+        ]
+
     def keep(self, notebook: Any) -> Path:
         """Store a notebook's text unless the latest version has the same, and return the version's file.
 
@@ -59,10 +83,8 @@ class SavedText:
             version = self._folder / f"version-{number}.ipynb"
             self._write(version, data)
             versions.append(version)
-            while len(versions) > MAX_VERSIONS:
-                surplus = _least_valuable(versions)
-                surplus.unlink()
-                versions.remove(surplus)
+            if len(versions) > MAX_VERSIONS:
+                _least_valuable(versions).unlink()
         return version
 
     def keep_file(self, data: bytes) -> None:
@@ -74,6 +96,28 @@ class SavedText:
                 self._create_folder()
                 with locked(self._folder):
                     self._write(self._folder / UNREADABLE_NAME, data)
+
+    def move_to(self, target: SavedText) -> None:
+        """Give the versions to the notebook's new name, where they follow any versions that this name has.
+
+        Raises:
+            OSError: A version cannot be moved. Each one is then under one of the two names.
+        """
+        unreadable = self._folder / UNREADABLE_NAME
+        if not (self.versions() or unreadable.exists()):
+            return
+        target._create_folder()
+        if self._folder.samefile(target._folder):  # The file system ignores the case of a name.
+            return
+        first, second = sorted([self._folder, target._folder])
+        with locked(first), locked(second):
+            offset = max(map(_number, target.versions()), default=0)
+            for version in self.versions():
+                version.rename(target._folder / f"version-{offset + _number(version)}.ipynb")
+            if unreadable.exists() and not (target._folder / UNREADABLE_NAME).exists():
+                unreadable.rename(target._folder / UNREADABLE_NAME)
+        with contextlib.suppress(OSError):  # It may also hold the versions from a folder with the notebook's name.
+            os.removedirs(self._folder)
 
     def _create_folder(self) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
@@ -88,13 +132,29 @@ class SavedText:
             path.chmod(self._notebook.stat().st_mode & 0o444)
 
 
-def removed_lines(version: Path, successor: Path) -> list[str]:
-    """Return the lines of a version that the next one has changed or deleted, other than by typing on at their end."""
-    before = _cell_texts(version, version.stat().st_mtime_ns)
-    after = _cell_texts(successor, successor.stat().st_mtime_ns)
+def names_below(course: Path, folder: Path) -> list[Path]:
+    """Return the names that may have versions in a folder of the course, at any depth, and relative to that folder."""
+    stored = course / backups.FOLDER / SAVED_TEXT_FOLDER / folder
+    return [Path(f"{path.relative_to(stored)}.ipynb") for path in sorted(stored.rglob("*")) if path.is_dir()]
+
+
+def _edited_parts(text: dict[str, Any]) -> dict[str, Any]:
+    """Return a notebook's text without its kernel, and without the IDs and the folding of its cells."""
+    cells = [{**_without(cell, {"id"}), "metadata": _without(cell["metadata"], {"jupyter"})} for cell in text["cells"]]
+    return {"cells": cells, "metadata": _without(text["metadata"], {"kernelspec"})}
+
+
+def _removed_lines(version: dict[str, Any], successor: dict[str, Any], oldest: dict[str, Any]) -> list[str]:
+    """Return the lines of a version that the next one has changed or deleted, other than by typing on at their end.
+
+    The lines that the oldest version has too come last, so that an answer is quoted and not its starter code.
+    """
+    before = {"".join(cell["source"]) for cell in version["cells"]}
+    after = {"".join(cell["source"]) for cell in successor["cells"]}
     remaining = "\n".join(after - before)
     lines = [line.strip() for text in sorted(before - after) for line in text.splitlines()]
-    return [line for line in lines if line not in remaining]
+    given = {line.strip() for cell in oldest["cells"] for line in cell["source"]}
+    return sorted((line for line in lines if line not in remaining), key=given.__contains__)
 
 
 def _number(version: Path) -> int:
@@ -153,7 +213,7 @@ def _least_valuable(versions: list[Path]) -> Path:
     return min(values, key=values.__getitem__)
 
 
-@functools.lru_cache(maxsize=2 * MAX_VERSIONS)
+@functools.lru_cache(maxsize=CACHED_VERSIONS)
 def _cell_texts(version: Path, modified_ns: int) -> frozenset[str]:
     """Return each cell's source and metadata as strings. `modified_ns` only keeps the cache up to date."""
     try:
@@ -165,7 +225,7 @@ def _cell_texts(version: Path, modified_ns: int) -> frozenset[str]:
     return frozenset(sources + metadata)
 
 
-@functools.lru_cache(maxsize=2 * MAX_VERSIONS)
+@functools.lru_cache(maxsize=CACHED_VERSIONS)
 def _loss(before: frozenset[str], after: frozenset[str]) -> int:
     """Return how many fragments of the changed cells are gone. This is about the number of deleted characters."""
     return len(_fragments(before - after) - _fragments(after - before))

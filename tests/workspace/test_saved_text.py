@@ -4,6 +4,7 @@ import asyncio
 import json
 import logging
 import random
+import shutil
 import subprocess
 
 import nbformat
@@ -35,14 +36,25 @@ class Server:
         self.manager.notary.db_file = ":memory:"
         self.manager.notary.secret = b"test"
         self.keeper = Keeper(root, self.course, logging.getLogger("server"))
-        self.manager.register_pre_save_hook(self.keeper.before_save)
+        self.keeper.attach(self.manager)
         self.text = self.keeper.saved_text(f"course/{NAME}")
 
     def save(self, notebook, path=f"course/{NAME}"):
         asyncio.run(self.manager.save({"type": "notebook", "content": notebook}, path))
 
+    def rename(self, old, new):
+        async def rename():
+            await self.manager.rename(old, new)
+            await asyncio.sleep(0)  # Jupyter calls its listeners in a task.
+
+        asyncio.run(rename())
+
+    def history(self, path):
+        versions = self.keeper.saved_text(path).versions()
+        return ["".join(json.loads(version.read_bytes())["cells"][0]["source"]) for version in versions]
+
     def answers(self):
-        return {"".join(json.loads(path.read_bytes())["cells"][0]["source"]) for path in self.text.versions()}
+        return set(self.history(f"course/{NAME}"))
 
     def size(self):
         return sum(path.stat().st_size for path in self.course.glob("backups/**/*") if path.is_file())
@@ -125,8 +137,78 @@ def test_a_version_is_a_valid_notebook_with_the_tags_and_without_outputs(server)
 
 def test_the_list_of_versions_names_deleted_lines_but_not_unfinished_ones(server):
     before = server.text.keep(notebook_with("kept = 1\ndeleted = 2\nunfini"))
-    after = server.text.keep(notebook_with("kept = 1\nunfinished = 3"))
-    assert saved_text.removed_lines(before, after) == ["deleted = 2"]
+    assert server.text.earlier_versions(notebook_with("kept = 1\nunfinished = 3")) == [(before, ["deleted = 2"])]
+
+
+def test_the_list_quotes_an_answer_before_its_starter_code(server):
+    server.text.keep(notebook_with("def starter():"))
+    answer = server.text.keep(notebook_with("def starter():\n    mine = 1"))
+    assert server.text.earlier_versions(notebook_with(""))[-1] == (answer, ["mine = 1", "def starter():"])
+
+
+def test_the_list_omits_the_present_text_however_it_was_folded_and_quotes_no_metadata(server):
+    def keep(answer, **metadata):
+        notebook = notebook_with(answer)
+        notebook.cells[0].metadata.update(metadata)
+        return server.text.keep(notebook)
+
+    keep("present")
+    keep("lost")
+    lost = keep("lost", jupyter={"source_hidden": True})
+    tagged = keep("present", tags=["mine"])
+    keep("present", jupyter={"source_hidden": True})
+    saved = keep("present")
+    assert server.text.earlier_versions(notebook_with("present")) == [(lost, ["lost"]), (tagged, [])]
+    assert server.text.earlier_versions(notebook_with("unsaved"))[-1] == (saved, ["present"])
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_versions_follow_any_renames_of_notebooks_and_folders_also_onto_names_that_had_versions(server, tmp_path, seed):
+    generator = random.Random(seed)
+    folders = ["course/a", "course/b", "course/a.v2"]
+    names = [f"{folder}{rest}.ipynb" for folder in folders for rest in ("", "/a", "/é.1", "/a/deep")]
+    histories = {name: [] for name in names}
+    for step in range(80):
+        event = generator.choice(["save", "save", "delete", "notebook", "notebook", "folder"])
+        old, new = generator.sample(folders if event == "folder" else names, 2)
+        if event == "save":
+            (tmp_path / old).parent.mkdir(parents=True, exist_ok=True)
+            server.save(notebook_with(f"answer {step}"), old)
+            histories[old].append(f"answer {step}")
+        elif event == "delete":
+            (tmp_path / old).unlink(missing_ok=True)
+        elif (tmp_path / old).exists():
+            shutil.rmtree(tmp_path / new, ignore_errors=True)
+            (tmp_path / new).unlink(missing_ok=True)
+            (tmp_path / new).parent.mkdir(parents=True, exist_ok=True)
+            server.rename(old, new)
+            for name in [name for name in names if name == old or name.startswith(f"{old}/")]:
+                histories[new + name.removeprefix(old)] += histories[name]
+                histories[name] = []
+        assert {name: server.history(name) for name in names} == histories
+
+
+def test_joining_two_full_histories_removes_no_version_and_the_next_save_replaces_only_one(server):
+    for path in (f"course/{NAME}", "course/copy.ipynb"):
+        (server.course.parent / path).write_text(f"damaged {path}")
+        for number in range(saved_text.MAX_VERSIONS):
+            server.save(notebook_with(f"{path} {number}"), path)
+    server.file.unlink()
+    server.rename("course/copy.ipynb", f"course/{NAME}")
+    assert len(server.answers()) == 2 * saved_text.MAX_VERSIONS
+    assert len(list(server.course.glob("backups/**/unreadable.txt"))) == 2
+    server.save(notebook_with("next"))
+    assert len(server.answers()) == 2 * saved_text.MAX_VERSIONS
+
+
+@pytest.mark.parametrize("place", ["outside.ipynb", "course/as_text.json", "course/blocked.ipynb"])
+def test_versions_that_cannot_follow_stay_until_the_notebook_returns(server, place):
+    server.save(notebook_with("answer"))
+    (server.course / "backups" / "saved-text" / "blocked").write_text("a file in the way")
+    server.rename(f"course/{NAME}", place)
+    assert server.answers() == {"answer"}
+    server.rename(place, f"course/{NAME}")
+    assert server.answers() == {"answer"}
 
 
 def test_a_version_is_read_only_and_as_private_as_its_notebook(server):

@@ -18,6 +18,8 @@ from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
 from tests.waiting import until
 
 DOT = ".lm-TabBar-tab.jp-mod-dirty"
+KERNELS = "window.jupyterapp.serviceManager.kernels"
+COUNT_KERNELS = f"{KERNELS}.refreshRunning().then(() => [...{KERNELS}.running()].length)"
 
 
 @pytest.fixture(scope="module")
@@ -87,6 +89,9 @@ class Desk(Learner):
         until(matches, "the page and the file to agree", errors=(ValueError,))
         expect(self.page.locator(DOT)).to_have_count(0)
 
+    def server_log(self):
+        return (self.course.parent / "server.log").read_text()
+
     def copies(self):
         return "".join(path.read_text() for path in self.course.glob(f"backups/*/lessons/{self.file.stem}/*.ipynb"))
 
@@ -99,12 +104,19 @@ def test_the_routes_need_the_token_and_serve_only_stored_versions(server):
         return requests.request(method, url + path, params={"token": token}, timeout=120, **options)
 
     versions = "course-versions/routes.ipynb"
+    listing = "course-version-list/routes.ipynb"
     notebook = new_notebook(cells=[new_code_cell("private = 1")])
     version = "course-backups/" + send("POST", versions, json=notebook).json()["path"]
     assert "private = 1" in send("GET", version).text
-    for method, path in (("GET", versions), ("POST", versions), ("GET", version)):
+    for method, path in (("POST", listing), ("POST", versions), ("GET", version)):
         assert send(method, path, token=None, json=notebook).status_code == 403
-    assert send("POST", versions, json={"cells": [1]}).status_code == 400
+    for path in (versions, listing):
+        assert send("POST", path, json={"cells": [1]}).status_code == 400
+    assert (
+        "no longer kept"
+        in send("GET", version.replace("version-1", "version-2")).json()["content"]["cells"][0]["source"]
+    )
+    assert send("GET", version.rpartition("/")[0]).json()["type"] == "directory"
     lesson = course / "lessons" / "00_start_here.ipynb"
     for path in (".gitignore", "..%2F..%2Flessons%2F00_start_here.ipynb", str(lesson)):
         assert send("GET", f"course-backups/saved-text/{path}").status_code == 404
@@ -134,11 +146,16 @@ def test_a_checkout_names_a_copy_that_opens_and_the_reader_types_on_in_the_same_
     page.get_by_role("button", name="Open the previous text").click()
     desk.wait(f"{PANEL}.context.path.startsWith('backups:') && {PANEL}.context.isReady")
     desk.sees("copy", desk.scroll_to("answer").get_by_text("still typing"))
+    workspaces = desk.course.parent / "workspaces"
+    layout = '"current":"notebook:backups:'
+    until(lambda: any(layout in file.read_text().replace(" ", "") for file in workspaces.iterdir()), "the layout")
     page.reload()
     desk.wait(f"{PANEL}?.context?.path.startsWith('backups:') && {PANEL}.context.isReady")
-    desk.wait_for_kernel()
+    page.evaluate(f"{PANEL}.sessionContext.ready")
     desk.sees("copy-again", desk.scroll_to("answer").get_by_text("still typing"))
     expect(page.locator(".jp-Dialog")).to_have_count(0)
+    assert page.evaluate(COUNT_KERNELS) == 1
+    assert not re.search(r"404 .*course-backups/saved-text/lessons/mine", desk.server_log())
 
 
 @pytest.mark.long
@@ -154,22 +171,78 @@ def test_text_typed_during_an_undecided_conflict_is_kept(desk):
 
 
 @pytest.mark.long
-def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted(desk):
+def test_the_file_menu_opens_an_answer_that_the_learner_has_deleted_before_a_rename(desk):
     page = desk.page
     desk.type("# a deleted answer")
     desk.wait_until_saved("a deleted answer")
     page.keyboard.press("ControlOrMeta+a")
     page.keyboard.type("# something else")
     desk.wait_until_saved("something else")
+    page.evaluate(f"{PANEL}.context.rename('renamed.ipynb')")
     page.get_by_role("menuitem", name="File").click()
     desk.sees("menu", page.get_by_text("Open an Earlier Version"))
     page.get_by_text("Open an Earlier Version").click()
     versions = page.locator(".jp-Dialog select")
+    latest = max(desk.course.glob("backups/*/lessons/renamed/*.ipynb"), key=lambda path: path.stat().st_mtime_ns)
+    assert "something else" in latest.read_text() and latest.name not in versions.inner_text()
     versions.select_option(versions.get_by_text("# a deleted answer").inner_text())
     desk.sees("versions", versions)
     page.get_by_role("button", name="Open", exact=True).click()
     desk.wait(f"{PANEL}.context.path.startsWith('backups:') && {PANEL}.context.isReady")
     assert "a deleted answer" in desk.text()
+
+
+def set_answer(page, text):
+    page.evaluate(f"text => {PANEL}.model.cells.get(9).sharedModel.setSource(text)", text)
+
+
+@pytest.mark.long
+def test_two_tabs_conflict_only_over_different_text_and_a_dialog_in_one_lets_the_other_save(desk, server):
+    page = desk.page
+    other = page.context.new_page()
+    other.goto(address_of(desk.file.name, server[1]).replace("/lab/tree/", "/lab/workspaces/other/tree/"))
+    Learner(other, "other-tab").wait_for_kernel()
+    # On a message, both tabs get equal text with different results, and save at the same moment.
+    listen = f"""count => {{
+        window.channel = new BroadcastChannel('edits');
+        channel.onmessage = ({{ data }}) => {{
+            const cell = {PANEL}.model.cells.get(9);
+            cell.sharedModel.setSource(data);
+            cell.executionCount = count += 2;
+            {PANEL}.context.save().then(() => (window.done = data));
+        }};
+    }}"""
+    for count, tab in enumerate((page, other)):
+        tab.evaluate(listen, count)
+    for text in (f"# equal {number}" for number in range(5)):
+        page.evaluate("text => new BroadcastChannel('edits').postMessage(text)", text)
+        for tab in (page, other):
+            Learner(tab, "tabs").wait(f"window.done === '{text}' || document.querySelector('.jp-Dialog')")
+            assert tab.locator(".jp-Dialog").count() == tab.get_by_text("has changed on disk").count() == 0
+        assert text in desk.file.read_text()
+
+    set_answer(other, "# from the other tab")
+    other.evaluate(f"{PANEL}.context.save()")
+    page.evaluate(f"{PANEL}.model.cells.get(9).sharedModel.setSource('# mine'), void {PANEL}.context.save()")
+    desk.sees("conflict", page.get_by_role("button", name="Overwrite"))
+    set_answer(other, "# saved beside the dialog")
+    until(lambda: "beside the dialog" in desk.file.read_text(), "the other tab's save")
+    page.get_by_role("button", name="Overwrite").click()
+    desk.wait_until_saved("# mine")
+    assert "beside the dialog" in desk.copies()
+
+
+@pytest.mark.long
+def test_without_locks_the_page_saves_also_over_a_file_with_its_present_or_last_saved_text(desk):
+    desk.page.evaluate("delete Navigator.prototype.locks")  # A page that is served over plain HTTP has none.
+    desk.type("# saved")
+    desk.wait_until_saved("# saved")
+    for text in ("# equal", "# typed on"):
+        desk.change_file(lambda cells: cells[9].update(source="# equal", execution_count=777))
+        set_answer(desk.page, text)
+        until(lambda: '"execution_count": 777' not in desk.file.read_text(), "the page's save")
+        desk.wait_until_saved(text)
+    expect(desk.page.get_by_text("has changed on disk")).to_have_count(0)
 
 
 @pytest.mark.long
@@ -288,8 +361,6 @@ def test_the_next_day_starts_one_kernel_shows_no_dot_and_changes_no_file(page, t
     paths = [path.relative_to(lessons).as_posix() for path in sorted(lessons.glob("tour/[123]_*.ipynb"))]
     (lessons / "notes.txt").write_text("my notes")
     learner = Learner(page, "next-day")
-    kernels = "window.jupyterapp.serviceManager.kernels"
-    count_kernels = f"{kernels}.refreshRunning().then(() => [...{kernels}.running()].length)"
     with computer.serve("labsupport", "lab") as address:
         page.goto(address)
         learner.wait_for_kernel()
@@ -314,14 +385,14 @@ def test_the_next_day_starts_one_kernel_shows_no_dot_and_changes_no_file(page, t
         learner.wait(f"{PANEL}?.context?.path === '{paths[0]}'")
         learner.wait_for_kernel()
         learner.sees("restored", page.get_by_role("tab", name="notes.txt"))
-        assert page.evaluate(count_kernels) == 1
+        assert page.evaluate(COUNT_KERNELS) == 1
         assert (lessons / paths[0]).read_bytes() == before[0]
         page.evaluate("window.jupyterapp.commands.execute('docmanager:save-all')")
         assert (lessons / paths[1]).read_bytes() == before[1]  # The hidden tab's saved views are still there.
         page.get_by_role("tab", name="2_remote").click()
         learner.wait_for_kernel()
         learner.sees("old-prediction", learner.scroll_to("predict").get_by_text("no longer"))
-        assert page.evaluate(count_kernels) == 2
+        assert page.evaluate(COUNT_KERNELS) == 2
         assert page.locator(DOT).count() == 0
         page.goto("about:blank")
     assert [(lessons / path).read_bytes() for path in paths[1:]] == before[1:]

@@ -1,11 +1,12 @@
 // A JupyterLab extension that saves a notebook as soon as it is edited or run. JupyterLab alone waits for two minutes.
 //
-// It never overwrites a file that another program has changed, such as `update`. It loads that version instead, once no
+// It never overwrites text that another program has changed, such as `update`. It loads that version instead, once no
 // cell is running, unless the page has edits that the file lacks or no copy of the page's text can be kept.
 // JupyterLab's setting "Autosave Documents" turns both off. The dot on a tab is shown only while something is unsaved.
 (() => {
   const NAME = "labsupport-saving";
   const POLL_INTERVAL_MS = 500;
+  const TURN_TIMEOUT_MS = 5000;
   let watchCount = 0;
 
   // Jupyter writes the omitted metadata by itself, when a kernel starts or a cell is run or folded.
@@ -13,12 +14,27 @@
   const editedInCell = ({ trusted, execution, collapsed, scrolled, jupyter, ...edited }) => edited;
   const foldingOf = ({ collapsed, scrolled, jupyter }) => [collapsed, scrolled, jupyter];
 
+  const sortKeys = (_, value) =>
+    value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+  const textOfCell = ({ cell_type, source, metadata }) => [cell_type, [source].flat().join(""), editedInCell(metadata)];
+  const textOf = ({ metadata, cells }) => JSON.stringify([editedInNotebook(metadata), cells.map(textOfCell)], sortKeys);
+
+  // The browser's tabs take turns with a file, so that none saves between another's look at the file and its save.
+  // A tab that takes too long, as it does while it shows a dialog, loses its turn. Only a secure context has locks.
+  async function inTurn(path, task) {
+    let run;
+    const start = () => (run ??= task());
+    const lock = (options) => navigator.locks?.request(`${NAME}:${path}`, options, start).catch(() => {});
+    await lock({ signal: AbortSignal.timeout(TURN_TIMEOUT_MS) });
+    if (!run) await lock({ steal: true });
+    return start();
+  }
+
   function watch(app, context) {
     const { model } = context;
     const ofCells = (read) => JSON.stringify([...model.cells].map(read));
-    const text = () =>
-      JSON.stringify(editedInNotebook(model.metadata)) +
-      ofCells((cell) => [cell.type, cell.sharedModel.getSource(), editedInCell(cell.metadata)]);
+    const asInFile = (cell) => ({ cell_type: cell.type, source: cell.sharedModel.getSource(), metadata: cell.metadata });
+    const text = () => textOf({ metadata: model.metadata, cells: [...model.cells].map(asInFile) });
     const runOf = (cell) => JSON.stringify([cell.id, cell.executionCount, cell.executionState]);
     const runs = () => [...model.cells].map(runOf).join();
     const settings = () => model.defaultKernelName + ofCells((cell) => foldingOf(cell.metadata));
@@ -32,7 +48,8 @@
     const isEdited = () => text() !== saved.text;
     const needsSave = () => isEdited() || runs() !== saved.runs || settings() !== saved.settings;
     const isRunning = () => [...model.cells].some((cell) => cell.executionState === "running");
-    const isEnabled = () => !context.isDisposed && app.commands.isToggled("docmanager:toggle-autosave");
+    const isVersion = () => context.path.startsWith("backups:"); // Its tab keeps the text even if the file is removed.
+    const isEnabled = () => !context.isDisposed && !isVersion() && app.commands.isToggled("docmanager:toggle-autosave");
     const notify = (type, message, options) => app.commands.execute("apputils:notify", { type, message, options });
 
     // JupyterLab also sets the dot when a kernel starts or a widget is restored, and clears it after typing during a save.
@@ -86,11 +103,21 @@
       queueMicrotask(correctDot);
     };
 
-    // Return the version that another program has written, or null if the page knows the file's content.
+    // Return whether the file has the page's present or last saved text. If so, let JupyterLab save over it without asking.
+    async function acceptEqualText() {
+      const options = { type: "file", format: "text", content: true, hash: true };
+      const { content, hash, last_modified } = await app.serviceManager.contents.get(context.path, options);
+      if (![text(), saved.text].includes(textOf(JSON.parse(content)))) return false;
+      context._updateContentsModel({ ...context.contentsModel, hash, last_modified }); // There is no public way.
+      return true;
+    }
+
+    // Return the version that another program has written, or null if the page may save.
     async function foreignVersion() {
       const file = await app.serviceManager.contents.get(context.path, { content: false, hash: true });
       const field = file.hash && context.contentsModel.hash ? "hash" : "last_modified";
-      return file[field] === context.contentsModel[field] ? null : file[field];
+      if (file[field] === context.contentsModel[field]) return null;
+      return isEdited() && (await acceptEqualText().catch(() => false)) ? null : file[field];
     }
 
     const keepVersion = () => app.commands.execute("labsupport:keep-version", { path: context.path, notebook: model.toJSON() });
@@ -124,7 +151,7 @@
 
     // Overlapping saves, such as ours and that of Ctrl+S, would take each other for another program's change.
     let queue = Promise.resolve();
-    const enqueue = (task) => (queue = queue.then(task, task));
+    const enqueue = (task) => (queue = queue.catch(() => {}).then(() => inTurn(context.path, task)));
     // JupyterLab's own timer calls this too. It need not ask which version to keep if the page has no edits.
     context.save = () =>
       enqueue(async () => {

@@ -5,6 +5,7 @@
   const NAME = "labsupport-versions";
   const DRIVE = "backups";
   const OPEN = "labsupport:open-version";
+  const IS_VERSION = /(^|\/)backups[:/]saved-text\//; // A file browser may show the folder too.
   const EXCERPT_LENGTH = 40;
   let sharedModules;
 
@@ -13,16 +14,17 @@
     return (await library.get())();
   }
 
-  // Return the server's response about a notebook's versions, or null if there is none.
-  async function request(app, path, options = {}) {
+  // Send a notebook to one of the server's routes, and return the response, or null if there is none.
+  async function send(app, route, path, notebook) {
     const { ServerConnection } = await importShared("@jupyterlab/services");
     const settings = app.serviceManager.serverSettings;
-    const url = `${settings.baseUrl}course-versions/${path.split("/").map(encodeURIComponent).join("/")}`;
+    const url = `${settings.baseUrl}${route}/${path.split("/").map(encodeURIComponent).join("/")}`;
+    const options = { method: "POST", body: JSON.stringify(notebook) };
     const response = await ServerConnection.makeRequest(url, options, settings).catch(() => null);
     return response?.ok ? response.json() : null;
   }
 
-  const keep = (app, path, notebook) => request(app, path, { method: "POST", body: JSON.stringify(notebook) });
+  const keep = (app, path, notebook) => send(app, "course-versions", path, notebook);
 
   // A tag or another entry of a cell's metadata counts as a line.
   function linesOf({ cells }) {
@@ -59,6 +61,12 @@
     };
   }
 
+  // This covers every way of opening a version, including a tab that JupyterLab restores.
+  function withoutKernel({ path, sessionContext }) {
+    if (!IS_VERSION.test(path)) return;
+    sessionContext.kernelPreference = { ...sessionContext.kernelPreference, shouldStart: false, canStart: false };
+  }
+
   function describe({ path, last_modified, removed }) {
     const name = `${new Date(last_modified).toLocaleString()} (${path.split("/").pop()})`;
     if (!removed.length) return name;
@@ -68,9 +76,9 @@
 
   async function chooseVersion(app) {
     const { Dialog, InputDialog, showDialog } = await importShared("@jupyterlab/apputils");
-    const { path, contentsModel } = app.shell.currentWidget.context;
+    const { path, contentsModel, model } = app.shell.currentWidget.context;
     const title = `Earlier versions of ${contentsModel.name}`;
-    const versions = ((await request(app, path)) ?? []).reverse();
+    const versions = ((await send(app, "course-version-list", path, model.toJSON())) ?? []).reverse();
     if (!versions.length) {
       const body = "There are none. Versions are kept when a notebook in the course's folder is saved.";
       return void showDialog({ title, body, buttons: [Dialog.okButton()] });
@@ -84,12 +92,19 @@
   async function activate(app) {
     const { contents, serverSettings } = app.serviceManager;
     app.docRegistry.addWidgetExtension("Notebook", {
-      createNew: (_, context) => void (context.isReady || watch(app, context)), // A second view needs no second watch.
+      createNew(_, context) {
+        if (context.isReady) return; // This is a second view of an open notebook.
+        withoutKernel(context);
+        watch(app, context);
+      },
     });
     app.commands.addCommand("labsupport:keep-version", { execute: ({ path, notebook }) => keep(app, path, notebook) });
     app.commands.addCommand(OPEN, {
       label: "Open an Earlier Version…",
-      isEnabled: () => Boolean(app.shell.currentWidget?.context?.model?.cells),
+      isEnabled() {
+        const context = app.shell.currentWidget?.context;
+        return Boolean(context?.model?.cells) && !IS_VERSION.test(context.path);
+      },
       async execute({ path }) {
         path ??= (await chooseVersion(app))?.path;
         if (path) await app.commands.execute("docmanager:open", { path: `${DRIVE}:${path}` });
