@@ -168,6 +168,52 @@ def test_nbconvert_with_its_defaults_runs_a_notebook_and_shows_every_live_view_o
         open_offline(context, file)
 
 
+OWN_VIEWS = """
+import io
+import matplotlib.pyplot as plt
+from IPython.display import SVG, Image, Markdown, display
+
+def picture(format):
+    file = io.BytesIO()
+    plt.Figure(figsize=(1, 0.5), facecolor="teal").savefig(file, format=format)
+    return file.getvalue()
+
+MARKUP = "<img src=x onerror='window.ran = 1'> & </script>"
+shown = widgets.Output()
+with shown:
+    plt.figure(figsize=(3, 1.5)).gca().plot([1, 4, 2])
+    plt.show()
+    display(Image(picture("png"), width=40, alt=MARKUP), Image(picture("jpeg")))
+    display(SVG('<svg width="60" height="30" onload="window.ran = 1"><circle cx="15" cy="15" r="14"/></svg>'))
+    display(Markdown(f"Markdown: {MARKUP}"))
+widgets.VBox([
+    widgets.Label(f"Label: {MARKUP}"),
+    widgets.Label("Hidden", layout={"display": "none"}),
+    panel_with("Beside my own").widget,
+    widgets.Accordion([shown], titles=[f"Title: {MARKUP}"]),
+    widgets.Image(value=picture("png")),
+])
+"""
+
+
+def test_an_export_keeps_the_learners_pictures_and_labels_and_their_text_stays_text(new_context, tmp_path, screenshot):
+    write_notebook(tmp_path / "own.ipynb", [SETUP, OWN_VIEWS])
+    file = export(tmp_path / "own.ipynb", "--execute")
+    with new_context() as context:
+        context.route(re.compile("^https?:"), lambda route: route.abort())
+        page = context.new_page()
+        page.goto(file.as_uri())
+        screenshot(page, "exported_own_views", full_page=True)
+        output = page.locator(".jp-OutputArea").last
+        assert output.locator("img").evaluate_all("all => all.map(image => image.naturalWidth > 0)") == 5 * [True]
+        assert output.get_by_alt_text("onerror").bounding_box()["width"] == 40
+        text = output.inner_text()
+        for kind in ("Label", "Title", "Markdown"):
+            assert f"{kind}: <img src=x onerror='window.ran = 1'> & </script>" in text
+        assert "Beside my own" in text and not re.search("Hidden|IPython|Figure", text)
+        assert not page.evaluate("window.ran")
+
+
 def test_a_notebook_that_jupyterlab_saved_is_exported_with_the_last_state_of_its_views(
     open_notebook, lab, new_context, screenshot
 ):
