@@ -13,6 +13,11 @@ from labsupport.files import write_atomically
 DEFAULT_REGISTRY = "https://registry.npmjs.org"
 
 
+def registry() -> str:
+    """Return the address of the npm registry, or of the mirror that the environment names."""
+    return (os.environ.get("npm_config_registry") or DEFAULT_REGISTRY).rstrip("/")  # noqa: SIM112 (npm's spelling)
+
+
 @dataclasses.dataclass(frozen=True)
 class Package:
     """One version of an npm package, with the digest of its archive."""
@@ -29,9 +34,8 @@ class Package:
         """
         file = downloads.LockedFile(f"{self.name}-{self.version}.tgz", self.sha256)
         if downloads.missing([file], cache):
-            registry = os.environ.get("npm_config_registry") or DEFAULT_REGISTRY  # noqa: SIM112 (npm's spelling)
-            downloader = downloads.Downloader(uv_settings.proxies(registry))
-            data = downloader.read(f"{registry.rstrip('/')}/{self.name}/-/{file.path}", self.sha256)
+            downloader = downloads.Downloader(uv_settings.proxies(registry()))
+            data = downloader.read(f"{registry()}/{self.name}/-/{file.path}", self.sha256)
             cache.mkdir(parents=True, exist_ok=True)
             write_atomically(cache / file.path, data)
         return tarfile.open(cache / file.path)

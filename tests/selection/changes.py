@@ -6,6 +6,7 @@
 | A lesson's notebook or package | The tests of that lesson. A package also selects its answers, and its users'. |
 | Another module of the package | Its package's folder of tests, and the tests that exercise it (see usage.py) |
 | A module that checks use | Also the answers that default_answers.txt lists |
+| A script of the package | ESLint, and the tests that scripts.py lists for it, including the long ones |
 | A page of the manual | The tests of the manual |
 | Any other file | The tests that name it, and those beside it if it is test data |
 
@@ -24,6 +25,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
+from tests.selection import scripts
 from tests.selection.sources import ROOT, code_of, files_of
 from tests.selection.tiers import lesson_of
 from tests.selection.usage import exercises, resolve
@@ -70,6 +72,7 @@ class Changes:
     Attributes:
         files: The changed files.
         places: The test files and the folders of tests that are selected whole.
+        script_tests: The test files that exercise a changed script.
         modules: The package's changed modules. A deleted module counts as its package.
         names: The names of the changed files that are neither code nor part of a lesson.
         lessons: The numbers of the lessons whose tests are selected.
@@ -80,6 +83,7 @@ class Changes:
 
     files: set[Path] = dataclasses.field(default_factory=set)
     places: set[Path] = dataclasses.field(default_factory=set)
+    script_tests: set[Path] = dataclasses.field(default_factory=set)
     modules: set[Path] = dataclasses.field(default_factory=set)
     names: set[str] = dataclasses.field(default_factory=set)
     lessons: set[str] = dataclasses.field(default_factory=set)
@@ -101,6 +105,10 @@ class Changes:
     def _add(self, name: str) -> None:
         path = Path(name)
         self.files.add(ROOT / path)
+        if scripts.is_script(name):
+            self.script_tests |= scripts.tests_of(name)
+            self.places |= self.script_tests | {TESTS / "javascript", TESTS / "selection" / "test_changes.py"}
+            return
         self.places |= {TESTS / place for folder, place in TESTED_IN.items() if name.startswith(folder)}
         if path.suffix in (".py", ".ipynb"):
             self.places.add(TESTS / "test_tidy.py")  # It runs the linters.

@@ -144,8 +144,8 @@ def _is_affected(item: pytest.Item, changes: Changes) -> bool:
     path = item.callspec.params.get("path") if hasattr(item, "callspec") else None
     if isinstance(path, Path) and path.match("tests/*_answers/*/*.py"):
         return changes.affect_answer(path, is_listed=tier is not Tier.LONG)
-    if tier is Tier.LONG:  # A long test is worth its time only if the test itself or its lesson has changed.
-        return item.path in changes.files or lesson_of(item.name) in changes.lessons
+    if tier is Tier.LONG:  # A long test is worth its time only if it, its script or its lesson has changed.
+        return item.path in changes.files | changes.script_tests or lesson_of(item.name) in changes.lessons
     return changes.affect(item.path, lesson_of(item.name))
 
 

@@ -2,10 +2,13 @@
 
 import subprocess
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from labsupport.errors import LearnerError
+from tests import given
+from tests.selection import plugin, scripts
 from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.tiers import lesson_of
 
@@ -81,6 +84,32 @@ def test_every_module_selects_a_test_besides_the_linters():
         return any(changes.affect(test, None) for test in nearest_first)
 
     assert [module for module in TESTS.parent.glob("labsupport/**/*.py") if not selects_a_test(module)] == []
+
+
+def test_every_script_is_listed_with_tests_that_exist():
+    found = {name for name in given.files() if scripts.is_script(name) and not name.startswith("tests/")}
+    assert found == {f"labsupport/{name}" for name in scripts.TESTS_OF_SCRIPT}, "update tests/selection/scripts.py"
+    for name, patterns in scripts.TESTS_OF_SCRIPT.items():
+        assert patterns and all(any(TESTS.glob(pattern)) for pattern in patterns), name
+
+
+@pytest.mark.parametrize(
+    ("test", "marker", "is_selected"),
+    [
+        ("view/in_jupyterlab/test_saving.py", "long", True),
+        ("view/in_jupyterlab/test_saving.py", None, True),
+        ("javascript/test_eslint.py", None, True),
+        ("view/in_jupyterlab/test_export.py", "long", False),
+        ("environment/test_sizes.py", None, False),
+    ],
+)
+def test_a_script_selects_the_linter_and_its_own_tests_including_the_long_ones(test, marker, is_selected):
+    changes = Changes.of([f"labsupport/{scripts.EXTENSIONS}-saving/saving.js"])
+    item = mock.Mock(
+        spec=[], path=TESTS / test, nodeid=f"tests/{test}::t", get_closest_marker=lambda one: one == marker
+    )
+    item.name = "t"
+    assert plugin._is_affected(item, changes) == is_selected
 
 
 def test_the_lesson_of_a_test_comes_from_its_parameters():
