@@ -202,12 +202,12 @@ def test_two_tabs_conflict_only_over_different_text_and_a_dialog_in_one_lets_the
     other = page.context.new_page()
     other.goto(address_of(desk.file.name, server[1]).replace("/lab/tree/", "/lab/workspaces/other/tree/"))
     Learner(other, "other-tab").wait_for_kernel()
-    # On a message, both tabs get equal text with different results, and save at the same moment.
+    # On a message, both tabs get its text and different results, and save at the same moment.
     listen = f"""count => {{
         window.channel = new BroadcastChannel('edits');
         channel.onmessage = ({{ data }}) => {{
             const cell = {PANEL}.model.cells.get(9);
-            cell.sharedModel.setSource(data);
+            cell.sharedModel.setSource(data.replace('COUNT', count));
             cell.executionCount = count += 2;
             {PANEL}.context.save().then(() => (window.done = data));
         }};
@@ -221,14 +221,16 @@ def test_two_tabs_conflict_only_over_different_text_and_a_dialog_in_one_lets_the
             assert tab.locator(".jp-Dialog").count() == tab.get_by_text("has changed on disk").count() == 0
         assert text in desk.file.read_text()
 
-    set_answer(other, "# from the other tab")
-    other.evaluate(f"{PANEL}.context.save()")
-    page.evaluate(f"{PANEL}.model.cells.get(9).sharedModel.setSource('# mine'), void {PANEL}.context.save()")
-    desk.sees("conflict", page.get_by_role("button", name="Overwrite"))
-    set_answer(other, "# saved beside the dialog")
+    def hash_after_save(tab):
+        return tab.evaluate(f"{PANEL}.context.save().then(() => {PANEL}.context.contentsModel.hash)")
+
+    until(lambda: hash_after_save(page) == hash_after_save(other), "both tabs to have the same file")
+    page.evaluate("new BroadcastChannel('edits').postMessage('# different COUNT')")
+    [loser] = until(lambda: [tab for tab in (page, other) if tab.locator(".jp-Dialog").count()], "a conflict")
+    set_answer(other if loser is page else page, "# saved beside the dialog")
     until(lambda: "beside the dialog" in desk.file.read_text(), "the other tab's save")
-    page.get_by_role("button", name="Overwrite").click()
-    desk.wait_until_saved("# mine")
+    loser.get_by_role("button", name="Overwrite").click()
+    until(lambda: "# different" in desk.file.read_text(), "the chosen text")
     assert "beside the dialog" in desk.copies()
 
 

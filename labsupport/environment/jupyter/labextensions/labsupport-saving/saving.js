@@ -127,7 +127,8 @@
       if (isEdited() || version === rejectedVersion) return false;
       if (isRunning()) return true; // The end of the run leads here again.
       const copy = await keepVersion();
-      if (!copy || isEdited()) return false;
+      if (isEdited()) return !(await foreignVersion()); // The new edit leads to a save, if the file's text allows it.
+      if (!copy) return false;
       if (isRunning()) return true;
       rejectedVersion = version; // This stays if the file is unreadable, which JupyterLab then reports.
       isFollowing = true;

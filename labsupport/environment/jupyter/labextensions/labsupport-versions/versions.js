@@ -62,9 +62,11 @@
   }
 
   // This covers every way of opening a version, including a tab that JupyterLab restores.
-  function withoutKernel({ path, sessionContext }) {
+  function withoutKernel({ path, pathChanged, sessionContext }) {
     if (!IS_VERSION.test(path)) return;
-    sessionContext.kernelPreference = { ...sessionContext.kernelPreference, shouldStart: false, canStart: false };
+    const usual = sessionContext.kernelPreference;
+    sessionContext.kernelPreference = { ...usual, shouldStart: false, canStart: false };
+    pathChanged.connect(() => (sessionContext.kernelPreference = usual)); // Save As has made it an ordinary notebook.
   }
 
   function describe({ path, last_modified, removed }) {
