@@ -37,6 +37,13 @@ def jupyter_variables(environment: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in variables.items() if name not in environment}
 
 
+def kept_data(environment: Mapping[str, str]) -> str | None:
+    """Return the folder with the signing key, once `lab` has created it. Only its container has the earlier key."""
+    if (locations.COURSE / FOLDER / KEPT["JUPYTER_DATA_DIR"][0]).exists():
+        return jupyter_variables(environment).get("JUPYTER_DATA_DIR")
+    return None
+
+
 def _take_over(earlier: Path, folder: Path) -> None:
     """Create `folder`, with anything that an earlier release has left in this container."""
     with contextlib.suppress(OSError):  # `folder` exists already, or `earlier` does not.

@@ -29,8 +29,7 @@ def _sign_if_trusted(original: bytes, merged: bytes) -> None:
     import nbformat.sign
     from jupyter_core.paths import jupyter_data_dir
 
-    data_dir = container.jupyter_variables(os.environ).get("JUPYTER_DATA_DIR") or jupyter_data_dir()
-    notary = nbformat.sign.NotebookNotary(data_dir=data_dir)
+    notary = nbformat.sign.NotebookNotary(data_dir=container.kept_data(os.environ) or jupyter_data_dir())
     with contextlib.closing(notary.store), contextlib.suppress(nbformat.ValidationError), warnings.catch_warnings():
         warnings.simplefilter("ignore")
         if notary.check_signature(nbformat.reads(original.decode(), 4)):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import fnmatch
 import json
 import os
@@ -11,6 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import nbformat.sign
 import pytest
 import yaml
 
@@ -20,6 +22,7 @@ from labsupport.grading import review_advice
 from labsupport.publish import edition, release
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
+from labsupport.workspace import trust
 
 DOCKERFILE = (ROOT / "Dockerfile").read_text()
 SERVICE = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]["lab"]
@@ -125,6 +128,28 @@ def test_the_files_that_an_earlier_release_left_in_the_container_are_taken_over_
         (earlier / "notebook_secret").write_text(key)
         kept = Path(container.jupyter_variables(in_image)["JUPYTER_DATA_DIR"])
         assert {path.name: path.read_text() for path in kept.iterdir()} == {"notebook_secret": "first"}
+
+
+def test_an_update_in_another_container_leaves_the_earlier_files_to_lab_and_then_uses_them(
+    in_image, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(os, "environ", in_image | {"HOME": str(tmp_path / "home")})
+    output = nbformat.v4.new_output("display_data", {"text/html": "<svg></svg>"})
+    old, new = (nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(text, outputs=[output])]) for text in "ab")
+    texts = [nbformat.writes(one).encode() for one in (old, new)]
+    trust.carry(*texts)
+
+    os.environ["HOME"] = str(tmp_path / "earlier")
+    earlier = tmp_path / "earlier/.local/share/jupyter"
+    earlier.mkdir(parents=True)
+    with contextlib.closing((notary := nbformat.sign.NotebookNotary(data_dir=str(earlier))).store):
+        notary.sign(old)
+    kept = container.jupyter_variables(in_image)["JUPYTER_DATA_DIR"]
+
+    os.environ["HOME"] = str(tmp_path / "later")
+    trust.carry(*texts)
+    with contextlib.closing((notary := nbformat.sign.NotebookNotary(data_dir=kept)).store):
+        assert notary.check_signature(old) and notary.check_signature(new)
 
 
 def test_jupyters_folders_stay_outside_the_image_and_if_they_are_chosen_or_cannot_be_moved(in_image, monkeypatch):
