@@ -142,9 +142,9 @@ def _download(packages: Sequence[str], scratch: Path, line: StatusLine) -> list[
         try:
             _run(*apt_get, *download)
         except InstallError as second_error:
-            # apt cannot locate a package whose list it could not fetch.
+            # apt cannot locate a package whose list it could not fetch, nor one that this system does not offer.
             if missing_list and re.search(NOT_LISTED, str(second_error)):
-                raise missing_list from None
+                raise InstallError(f"{missing_list}, and then {second_error}") from None
             raise
     return sorted((scratch / "archives").glob("*.deb"))
 

@@ -290,6 +290,8 @@ def test_a_list_that_cannot_be_fetched_is_the_reason_for_a_missing_package_but_n
             download("demo-server", "offline")
         sources.write_text(unreachable + working)
         assert len(download("demo-server", "partly")) == 1
+        with pytest.raises(program_cache.InstallError, match=r"Failed to fetch.*Unable to locate package other"):
+            download("other", "unrelated")
 
 
 @needs_apt
