@@ -56,8 +56,8 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     review.add_argument(
         "--port", type=_port, default=0, metavar="N", help="the port on 127.0.0.1 (default: a free one)"
     )
-    words = "the address to listen on, for a container; the browser still opens 127.0.0.1 (default: 127.0.0.1)"
-    review.add_argument("--ip", metavar="ADDRESS", help=words)
+    words = "listen on 0.0.0.0 in a container; the browser still opens 127.0.0.1 (default: 127.0.0.1)"
+    review.add_argument("--ip", choices=("127.0.0.1", "0.0.0.0"), metavar="ADDRESS", help=words)
 
     words = "judge answers on this machine for `grade --broker`"
     worker = command("grade-worker", "labsupport.grading.remote.command", words, needs_programs=True)

@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
-import errno
 import secrets
-import socket
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -53,11 +51,7 @@ class Server:
         self.launch_token = secrets.token_hex(24)
         try:
             sockets = tornado.netutil.bind_sockets(port, ip)
-        except (OSError, UnicodeError) as error:
-            if isinstance(error, (socket.gaierror, UnicodeError)) or error.errno == errno.EADDRNOTAVAIL:
-                raise LearnerError(
-                    f"{ip} is not an address of this machine.", do="leave out --ip, or pass 0.0.0.0 in a container"
-                ) from None
+        except OSError as error:
             raise LearnerError(f"Port {port} cannot be used: {error.strerror}.", do="leave out --port") from None
         routes: list = [(r"/([^/]*)/?(.*)", _Handler, {"server": self})]
         # The default log would print the token and the learners' names.

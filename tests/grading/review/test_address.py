@@ -7,7 +7,6 @@ from urllib.parse import urlsplit
 import pytest
 
 from labsupport import cli, locations
-from labsupport.errors import LearnerError
 from labsupport.grading.review import command
 from labsupport.grading.review.server import Server
 from tests.grading.downloads import FIRST, PARTLY
@@ -34,9 +33,11 @@ def test_a_review_on_another_address_still_needs_its_token_and_a_local_host_name
     assert asyncio.run(visit()) == [200, 403, 403]
 
 
-def test_a_malformed_address_is_explained(out):
-    with pytest.raises(LearnerError, match="not an address of this machine"):
-        Server(Review(out).desk, 0, "0.0..0")
+@pytest.mark.parametrize("ip", ["127.0.0.2", "::1", "0.0..0"])
+def test_an_address_to_which_the_printed_one_would_not_lead_is_refused(ip, tmp_path, capsys):
+    with pytest.raises(SystemExit):
+        cli.main(["review", str(tmp_path), "--ip", ip])
+    assert "0.0.0.0" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("options", "ip"), [([], "127.0.0.1"), (["--ip", "0.0.0.0"], "0.0.0.0")])
