@@ -83,4 +83,12 @@ def test_a_reading_without_a_value_leaves_its_name_to_a_namesake(nothing):
     first = [nothing, {"value": 3}, nothing]
     readings = Readings([lambda: first.pop(0), lambda: {"value": 7}], on_demand=True)
     assert [readings.latest() for _ in range(3)] == [{"value": 7}, {"value": 3, "value 2": 7}, {"value": 7}]
-    assert readings.names == ["value"]
+
+
+def test_a_line_of_a_chart_stays_with_its_reading_while_a_namesake_comes_and_goes():
+    first = [None, 3, None]
+    readings = Readings([lambda: first.pop(0), lambda: 7], on_demand=True)
+    for plotted in [{"lambda 2": 7}, {"lambda": 3, "lambda 2": 7}, {"lambda 2": 7}]:
+        readings.latest()  # This calls the functions.
+        assert readings.numbers() == plotted
+    assert readings.groups == [["lambda"], ["lambda 2"]]

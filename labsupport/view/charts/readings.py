@@ -39,7 +39,7 @@ class Readings:
     """The latest results of functions that each return a value, or a dict of named values.
 
     A name that an earlier function has is numbered, as in "lambda 2", unless that function now gives no value for it.
-    A function that fails keeps its names.
+    A function that fails keeps its names. So does every function in a chart, whose lines must not mix two readings.
 
     Args:
         on_demand: Whether `latest` calls the functions itself. A simulation needs this, because it is not thread-safe.
@@ -78,7 +78,7 @@ class Readings:
     @property
     def groups(self) -> list[list[str]]:
         """The `names` of each function."""
-        labeled = zip(self._names.copy(), self._labels(self._results.copy()), strict=True)
+        labeled = zip(self._names.copy(), self._labels(), strict=True)
         return [[labels[name] for name in names] for names, labels in labeled]
 
     @property
@@ -96,13 +96,14 @@ class Readings:
         """Return whether all functions work, and none of them returns this name."""
         return name not in self.names and all(each.is_valid for each in self._results) and name not in self._current()
 
-    def _current(self) -> dict[str, Any]:
+    def _current(self, for_chart: bool = False) -> dict[str, Any]:
         results = self._results.copy()
-        labeled = zip(results, self._labels(results), strict=True)
+        labeled = zip(results, self._labels(None if for_chart else results), strict=True)
         return {labels[name]: value for each, labels in labeled if each.is_valid for name, value in each.values.items()}
 
-    def _labels(self, results: list[_Result]) -> list[dict[str, str]]:
-        """Return, for each function, the label of each of its names. Those that have a value are distinct."""
+    def _labels(self, results: list[_Result] | None = None) -> list[dict[str, str]]:
+        """Return, for each function, the label of each of its names. One without a value in `results` is left free."""
+        results = results or [_Result()] * len(self._own_names)
         taken: set[str] = set()
         all_labels = []
         for own_name, returned, result in zip(self._own_names, self._returned, results, strict=True):
@@ -124,7 +125,7 @@ class Readings:
 
     def numbers(self) -> dict[str, Any]:
         """Return the current values that can be plotted."""
-        return {name: value for name, value in self.latest().items() if is_number(value)}
+        return {name: value for name, value in self._current(for_chart=True).items() if is_number(value)}
 
     def _poll(self, index: int, function: Reading) -> None:
         interval_s = 0.0
