@@ -6,6 +6,7 @@ not depend on which feature a notebook happens to use first. A hook that fails i
 
 from __future__ import annotations
 
+import asyncio
 import contextvars
 import enum
 import functools
@@ -85,8 +86,13 @@ def is_in_cell(shell: Any) -> bool:
     return getattr(shell.displayhook, "exec_result", None) is not None
 
 
+def is_blocked(shell: Any) -> bool:
+    """Return whether a cell or a widget's callback occupies the kernel's main thread. Any thread may ask."""
+    return asyncio.current_task(shell.kernel.io_loop.asyncio_loop) is not None
+
+
 def shield_cells(shell: Any) -> None:
-    """Keep a widget's message that another thread handles from taking the output of the running cell.
+    """Keep a widget's message that another thread handles from taking the output of a running cell or callback.
 
     IPython's events would make matplotlib show and close the cell's unfinished figure, so only the course's hooks run.
     """
@@ -100,9 +106,10 @@ def shield_cells(shell: Any) -> None:
         if threading.current_thread() is threading.main_thread():
             if event == EVENT_OF[BeforeCell]:
                 request = shell.get_parent()
-        elif is_in_cell(shell) and event in (EVENT_OF[BeforeRequest], EVENT_OF[AfterRequest]):
-            # The cell's own threads print to the latest request. The empty context leaves this thread's as it is.
-            contextvars.Context().run(shell.set_parent, request)
+        elif event in (EVENT_OF[BeforeRequest], EVENT_OF[AfterRequest]) and (is_in_cell(shell) or is_blocked(shell)):
+            if is_in_cell(shell):
+                # The cell's own threads print to the latest request. The empty context leaves this thread's as it is.
+                contextvars.Context().run(shell.set_parent, request)
             _run(_hooks_of(shell), BeforeRequest if event == EVENT_OF[BeforeRequest] else AfterRequest)
             return
         trigger(event, *arguments, **options)

@@ -83,9 +83,10 @@ function createActionSender(model, page) {
   // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
   function handleAckTimeout(isOverdue) {
     const cells = model.widget_manager.context?.model.cells;
-    const mayBeBusy = !cells || [...cells].some(cell => cell.executionState === "running");
+    // Without the cells, a slow action looks the same, so it gets the longer timeout.
+    const mayBeBusy = cells ? [...cells].some(cell => cell.executionState === "running") : isOverdue;
     if (!mayBeBusy && isOverdue) return setUnresponsive(true);
-    if (mayBeBusy && !notice.isConnected && !page.classList.contains("lab-silent")) {
+    if (mayBeBusy && !notice.isConnected && !page.closest(".lab-silent, .jupyter-widgets-disconnected")) {
       notice.textContent = cells ? WAITING : WAITING_OR_STOPPED;
       page.after(notice);
     }

@@ -7,7 +7,6 @@ the widget's comm. Without that name or without subshells, a click waits, and li
 
 from __future__ import annotations
 
-import asyncio
 import weakref
 from collections.abc import Iterator
 from typing import Any
@@ -25,7 +24,7 @@ def keep_responsive(view: Any) -> None:
     if hasattr(getattr(getattr(shell, "kernel", None), "io_loop", None), "asyncio_loop"):
         _views.add(view)
         for widget in _within(view):
-            _reroute(widget.comm, shell)
+            _reroute(widget, shell)
         hooks.shield_cells(shell)
         hooks.add(shell, hooks.BeforeCell.PANEL_CONTROLS, follow_layouts)
 
@@ -35,7 +34,7 @@ def follow_layouts(cell: object = None) -> None:
     for layout in widget_callbacks._widgets().copy().values():
         if any(widget in _views for widget in _within(layout)):
             for widget in _within(layout):
-                _reroute(widget.comm, ipython_shell())
+                _reroute(widget, ipython_shell())
 
 
 def _within(widget: Any) -> Iterator[Any]:
@@ -45,13 +44,13 @@ def _within(widget: Any) -> Iterator[Any]:
             yield from _within(child)
 
 
-def _reroute(comm: Any, shell: Any) -> None:
-    main_loop = shell.kernel.io_loop.asyncio_loop
+def _reroute(widget: Any, shell: Any) -> None:
+    is_view = widget in _views
 
     def subshell_for(data: object, requested: str | None) -> str | None:
         # A cell that awaits leaves the main loop free, and its callbacks may rely on running there.
-        is_blocked = hooks.is_in_cell(shell) and asyncio.current_task(main_loop) is not None
-        return requested if is_blocked else None
+        # Outside a cell, the knobs' callbacks run in order. One of them may be waiting for a click on the view.
+        return requested if hooks.is_blocked(shell) and (is_view or hooks.is_in_cell(shell)) else None
 
-    if hasattr(comm, "_reply_subshell_for"):
-        comm._reply_subshell_for = subshell_for
+    if hasattr(widget.comm, "_reply_subshell_for"):
+        widget.comm._reply_subshell_for = subshell_for

@@ -1,10 +1,12 @@
 """A panel's buttons and knobs work while the reader's own cell runs, or the panel says that they wait."""
 
 import re
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
 
+from labsupport.view.panels import live
 from tests.view.in_jupyterlab.playing import Player, cells_of
 from tests.waiting import until
 
@@ -29,6 +31,7 @@ WAITS = {
     7: ("Pause api", "retry(lambda: order_card('my-order', 'Ada'))"),
 }
 REPAIRS = {"Pause": "Resume", "Kill": "Restart", "Cut": "Heal"}
+RUNS_A_CELL = {"context": {"model": {"cells": [{"executionState": "running"}]}}}
 OWN_LAYOUT = """import time, ipywidgets as widgets
 from labsupport import Panel, spawn
 process = spawn(time.sleep, 600)
@@ -80,6 +83,47 @@ concurrent.futures.ThreadPoolExecutor().submit(print, "Said by a thread").result
     expect_finished(cell)
     expect(cell.locator(".jp-Cell-outputArea img")).to_have_count(1)
     assert "Said by a thread" in cell.locator(".jp-Cell-outputArea").inner_text()
+
+
+def test_the_panels_buttons_work_while_a_knobs_callback_blocks(open_notebook):
+    waits = """import matplotlib.pyplot as plt
+def wait(button):
+    plt.plot([1, 4, 2])
+    print("Waiting", flush=True)
+    while process.running: time.sleep(0.05)
+    print("Figures:", len(plt.get_fignums()))
+greet.on_click(wait)"""
+    notebook = open_notebook(OWN_LAYOUT, waits)
+    assert notebook.run_all()
+    output = notebook.page.locator(".jp-Cell-outputArea").first
+    output.get_by_role("button", name="Greet").click()
+    expect(output).to_contain_text("Waiting")
+    output.get_by_role("button", name="Kill sleep").click()
+    expect(output).to_contain_text("Figures: 1")
+
+
+@pytest.mark.parametrize(
+    ("manager", "layout", "notices"),
+    [
+        (RUNS_A_CELL, "", [1, 1]),
+        (RUNS_A_CELL, "jupyter-widgets-disconnected", [0, 0]),  # The view was saved by an earlier kernel.
+        ({}, "", [0, 1]),  # In VS Code, a kernel that is only slow looks like one that runs a cell.
+    ],
+)
+def test_the_notice_needs_a_reason_to_blame_a_cell(new_context, manager, layout, notices):
+    render = """async ([script, widget_manager]) => {
+        const view = await import(URL.createObjectURL(new Blob([script], {type: "text/javascript"})));
+        const get = () => '<p class="lab-ended" hidden></p><button data-do="go">Go</button>';
+        view.default.render({model: {widget_manager, get, on() {}, send() {}}, el: document.querySelector("div")});
+        const timers = [];
+        window.setTimeout = (callback, _, ...values) => timers.push(() => callback(...values));
+        document.querySelector("button").click();
+        return [1, 2].map(() => (timers.shift()(), document.querySelectorAll(".lab-waiting").length));
+    }"""
+    with new_context() as context:
+        page = context.new_page()
+        page.set_content(f'<div class="{layout}"></div>')
+        assert page.evaluate(render, [Path(live.__file__).with_suffix(".js").read_text("utf-8"), manager]) == notices
 
 
 def test_without_subshells_the_panel_says_that_a_click_waits(open_notebook, screenshot, tmp_path):
