@@ -6,7 +6,6 @@ not depend on which feature a notebook happens to use first. A hook that fails i
 
 from __future__ import annotations
 
-import asyncio
 import contextvars
 import enum
 import functools
@@ -88,6 +87,8 @@ def is_in_cell(shell: Any) -> bool:
 
 def is_blocked(shell: Any) -> bool:
     """Return whether a cell or a widget's callback occupies the kernel's main thread. Any thread may ask."""
+    import asyncio  # A kernel has loaded it, but a check outside one should not have to.
+
     return asyncio.current_task(shell.kernel.io_loop.asyncio_loop) is not None
 
 
