@@ -27,6 +27,7 @@ from labsupport.publish.signs import Kind
 
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 TABLES = ("record/classes/*", "canvas*.csv", "moodle_*.csv", "changes.*")
+NAMED_TABLE = re.compile(r"""^\s*(?:class_list|changes|marks) *= *["'](.+?)["']""", re.MULTILINE)  # See term.toml.
 
 
 @dataclasses.dataclass
@@ -36,11 +37,13 @@ class Survey:
     Attributes:
         withheld: The files and the folders that learners do not get. A folder's name ends with a slash.
         added: The other files, which learners may get.
+        causes: For a folder that is withheld because of a submission in it, that file.
     """
 
     root: Path
     withheld: dict[str, Kind] = dataclasses.field(default_factory=dict)
     added: list[str] = dataclasses.field(default_factory=list)
+    causes: dict[str, str] = dataclasses.field(default_factory=dict)
 
     def kind_of(self, name: str) -> Kind | None:
         """Return why learners do not get a file or a folder, or None if they may."""
@@ -52,14 +55,16 @@ class Survey:
 
         def ignored(parent: str, entries: list[str]) -> set[str]:
             prefix = Path(parent).relative_to(self.root).as_posix()
-            return unwanted(parent, entries) | {one for one in entries if self.kind_of(f"{prefix}/{one}")}
+            broken = {one for one in entries if not os.path.exists(Path(parent, one))}
+            return unwanted(parent, entries) | broken | {one for one in entries if self.kind_of(f"{prefix}/{one}")}
 
         shutil.copytree(self.root / folder, target, ignore=ignored)
 
     def report(self, given: Collection[str]) -> Iterator[str]:
         """Yield the lines that name what was left out, and which of the added files are among those `given` out."""
         for name, kind in self.withheld.items():
-            yield f"left out {name}, because it {kind.value}"
+            cause = f"its file {self.causes[name].removeprefix(name)}" if name in self.causes else "it"
+            yield f"left out {name}, because {cause} {kind.value}"
         for names in _by_folder(name for name in self.added if name not in given):
             yield f"left out {names}, which no lesson of this edition needs"
         for names in _by_folder(name for name in self.added if name in given):
@@ -86,7 +91,7 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
     if not added:
         return found
 
-    results = [path.parent for path in root.glob("*/record")]
+    results = [path.parent for pattern in ("record", "*/record") for path in root.glob(pattern)]
     for folder in sorted({folder for name in added for folder in _folders(name)}):
         for origin in signs.of_folder(root / folder):
             if origin is Kind.RESULTS:
@@ -98,19 +103,25 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
                 found.withheld.setdefault(folder, origin)
 
     graded = _graded(results)
-    tables = {_digest(path.read_bytes()) for one in results for path in _tables(one)}
+    tables = {_digest(path) for one in results for path in _tables(one)} - {""}
     for name in added:
         if found.kind_of(name):
             continue
-        data = (root / name).read_bytes()
-        digest = _digest(data) if data else None
-        kind = Kind.RESULTS if digest in tables else _kind(root, name, data)
-        if place := _graded_place(name, graded.get(digest or "", ()), kind):
+        digest = _digest(root / name) if graded or tables else ""
+        kind = Kind.RESULTS if digest in tables else _kind(root, name)
+        if place := _graded_place(name, graded.get(digest, ()) if digest else (), kind):
             found.withheld[name if place in shared else place] = Kind.SUBMISSION
         elif kind is Kind.SUBMISSION:
-            found.withheld[next((one for one in _folders(name) if one not in shared), name)] = kind
+            place = next((one for one in _folders(name) if one not in shared), name)
+            found.withheld[place] = kind
+            if place != name:
+                found.causes[place] = name
         elif kind:
             found.withheld[name] = kind
+
+    from_canvas = [name for name in added if signs.CANVAS_NAME.fullmatch(PurePosixPath(name).name)]
+    downloads = {_folders(name)[-1] for name in from_canvas if found.withheld.get(name) is Kind.SUBMISSION}
+    found.withheld |= {name: Kind.SUBMISSION for name in from_canvas if _folders(name)[-1] in downloads}
 
     outermost = [name for name in found.withheld if found.withheld.keys().isdisjoint(_folders(name))]
     found.withheld = {name: found.withheld[name] for name in sorted(outermost)}
@@ -118,11 +129,16 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
     return found
 
 
-def _kind(root: Path, name: str, data: bytes) -> Kind | None:
+def _kind(root: Path, name: str) -> Kind | None:
     path = root / name
-    if path.suffix == ".ipynb" and (path.parent / catalogue.CHECKS_FOLDER / f"l{path.stem}").is_dir():
-        return Kind.MARKED if signs.is_marked(data) else None  # An instructor's released lesson calls its checks.
-    return signs.of_file(name, data)
+    is_released = path.suffix == ".ipynb" and (path.parent / catalogue.CHECKS_FOLDER / f"l{path.stem}").is_dir()
+    try:
+        with path.open("rb") as stream:
+            if is_released:  # An instructor's own lesson is named after a lesson.
+                return Kind.MARKED if signs.is_marked(stream.read()) else None
+            return signs.of_file(name, stream)
+    except OSError:
+        return Kind.UNREADABLE
 
 
 def _graded_place(name: str, copies: Iterable[_Graded], kind: Kind | None) -> str:
@@ -154,7 +170,10 @@ def _graded(results: Iterable[Path]) -> Mapping[str, list[_Graded]]:
 
 def _tables(results: Path) -> list[Path]:
     """Return a results folder's class lists and tables, of which the instructor may have other copies."""
-    return [path for pattern in TABLES for path in results.glob(pattern) if path.is_file()]
+    paths = [path for pattern in TABLES for path in results.glob(pattern)]
+    with contextlib.suppress(OSError, ValueError):
+        paths += [results / name for name in NAMED_TABLE.findall((results / "term.toml").read_text("utf-8"))]
+    return paths
 
 
 def _files_in(root: Path, folder: str) -> Iterator[str]:
@@ -183,5 +202,11 @@ def _by_folder(names: Iterable[str]) -> list[str]:
     return [f"{folder}/{', '.join(files)}" for folder, files in folders.items()]
 
 
-def _digest(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()
+def _digest(path: Path) -> str:
+    """Return the SHA-256 of a file, or "" if it is empty or cannot be read."""
+    digest = hashlib.sha256()
+    with contextlib.suppress(OSError), path.open("rb") as stream:
+        while block := stream.read(signs.HEAD_BYTES):
+            digest.update(block)
+        return digest.hexdigest() if stream.tell() else ""
+    return ""

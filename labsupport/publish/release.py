@@ -47,6 +47,7 @@ from labsupport.publish.conversion import (  # noqa: F401
     without_solution,
 )
 from labsupport.publish.edition import FOR_LEARNERS, NOT_FOR_LEARNERS, NOT_GIVEN_OUT, given_out, pack  # noqa: F401
+from labsupport.publish.signs import Kind
 
 ROOT = locations.COURSE
 SOLUTIONS, LESSONS = catalogue.SOLUTIONS, ROOT / "lessons"
@@ -114,14 +115,19 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
         problems = [f"{_shown(path, root)} is outdated: run {command}" for path in changes]
+        found = _survey(root)
+        pages = [*locations.notebooks_in(root / "lessons").values(), *sorted(root.glob("lessons/*.md"))]
         problems += [
-            f"{_shown(root / name, root)} {kind.value}: move it out of {name.partition('/')[0]}/"
-            for name, kind in _survey(root).withheld.items()
-            if root / name not in changes
+            f"{_shown(path, root)} may contain answers: move it out of lessons/"
+            for path in pages
+            if found.kind_of(path.relative_to(root).as_posix()) in (Kind.MARKED, Kind.SUBMISSION)
+            and path not in changes
         ]
         if problems:
             print(*problems, sep="\n", file=sys.stderr)
             return 1
+        for line in () if args.for_learners else found.report(found.added):
+            print(line)
     else:
         _apply(changes, root)
     if not changes:

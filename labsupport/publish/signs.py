@@ -14,6 +14,7 @@ import tarfile
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
+from typing import IO
 
 from labsupport import locations
 from labsupport.lessons import catalogue
@@ -29,29 +30,36 @@ class Kind(enum.Enum):
     EXAM = "is an exam paper or its key"
     LECTURE = "is a lecture with its keys"
     COURSE = "is a copy of the course, such as an edition, an autograder or a website"
+    UNREADABLE = "cannot be read"
 
 
 JOURNAL = rb'\A(?:\["(?:format|seed)", \d+\]\r?\n|\{"seed": \d+\}\r?\n\{"key": \[)'
-# These are the headers of the grader's tables, and of Canvas's and Moodle's.
-TABLE = (
-    rb'\A(?:\xef\xbb\xbf)?(?:"?time"?[,;])?"?(?:learner"?[,;]"?(?:id|lesson|assignment)'
-    rb'|Student"?[,;]"?ID"?[,;]"?SIS User ID|Identifier"?[,;]"?Full name)"?[,;]'
+# These are the headers of the grader's tables, and of Canvas's and Moodle's, as `_header` returns them.
+TABLE = re.compile(
+    rb"learner,(?:id,.*\bpoints,of,late|lesson,points,late|mark,comment|assignment,file,submitted)"
+    rb"|time,learner,assignment,before,after|Student,ID,SIS User ID,|Identifier,Full name,"
 )
+SHEET = re.compile(r"xl/(?:sharedStrings|worksheets/\w+)\.xml|content\.xml")  # These hold a workbook's text.
+SHEET_TEXT = re.compile(rb"<(?:t|text:p)(?: [^>]*)?>([^<]*)")
 GRADES = rb'\A\{[^\[]{0,200}"seed": \d+,(?s:.*?)"learners": \[|\A\{\s*"score": (?s:.*?)"output_format": "text"'
 CLASS_PAGE = rb"<title>(?:Class results|Results of the class)</title>"
-FEEDBACK = rb"<h1>[^<\n]*: -?[\d.]+ of [\d.]+ points</h1>|This file holds the feedback on your submission\."
+FEEDBACK = rb"<h1>[^<\n]*: -?[\d.]+ of [\d.]+ points</h1>"
+FEEDBACK_MODULE = rb"\A# This file holds the feedback on your submission\."
 WRITTEN = {
-    Kind.RESULTS: (JOURNAL, TABLE, GRADES, CLASS_PAGE, FEEDBACK),
+    Kind.RESULTS: (JOURNAL, GRADES, CLASS_PAGE, FEEDBACK, FEEDBACK_MODULE),
     Kind.EXAM: (rb'</style></head><body class="(?:key|paper)"><main><h1>',),
     Kind.LECTURE: (rb'"lecture_digest": ?"', rb"\.reveal \.celltag_answer p "),
 }
-# A learner's notebook keeps the ID and the tag of an exercise cell, or at least the call of a check.
+# A learner's notebook keeps the IDs of the released cells. A call of `check` is no sign, because a worksheet has one.
 EXERCISE_CELL = re.compile(rb'"x-(?:\d\d|T)(?:-\d+)?"')
-CHECK_CALL = re.compile(rb'(?:\bcheck\((?:\\"|\')|%%check )(?:\d\d|T)\.\d')
+CHECK_CELL = re.compile(rb'"check-(?:\d\d|T)-\d+"')
 DEFINITION = re.compile(rb"^(?:class|def) +(\w+)", re.MULTILINE)
 # A lesson's checks may be named like its project, and define the same classes.
 CHECKS = re.compile(rf"(?:^|/)(?:{catalogue.CHECKS_FOLDER}|labsupport/lessons)/l\d\d_")
-MOODLE_DOWNLOAD = "_assignsubmission_"
+# Moodle, Blackboard and Brightspace put these into the name of each submission.
+LMS_NAME = re.compile(r"_assignsubmission_|_attempt_\d{4}(?:-\d\d){5}|(?:^|/)\d+-\d+ - [^/]+- [^/]*\b20\d\d\b")
+# Canvas's names can also be those of data files, so they count only beside a submission that has such a name.
+CANVAS_NAME = re.compile(r"[^/]+_(?:\d+|anon_[A-Za-z0-9]+)_(?:\d+_.+|link\.html|text\.html)|anon_[A-Za-z0-9]+_\d+_.+")
 PACKED = b"labsupport pack"  # ``pack`` ends a zip file with this comment.
 
 # A command has written any folder that has one of these files.
@@ -67,38 +75,48 @@ ENTRIES = {
     Kind.MARKED: re.compile("solutions|lessons|backups"),
 }
 MAX_DEPTH = 4  # Archives are opened inside archives up to this depth.
-MAX_MEMBER_BYTES = 50_000_000
+MAX_BYTES = 50_000_000
+# Only pages, notebooks, modules and archives can have a sign after their first `HEAD_BYTES`.
+HEAD_BYTES = 65_536
+DOCUMENT = re.compile(rb"(?:\xef\xbb\xbf)?\s*[{<]")
+ARCHIVE = re.compile(rb"PK|\x1f\x8b|BZh|\xfd7zXZ|(?s:.{257})ustar")
 
 
 def of_folder(folder: Path) -> Iterator[Kind]:
     """Yield a kind for each command that has written to a folder, or takes solved notebooks from it."""
-    journal = folder / "journal.jsonl"
-    if (folder / "record/ledger.json").is_file() or (journal.is_file() and re.match(JOURNAL, journal.read_bytes())):
+    if (folder / "record/ledger.json").is_file() or re.match(JOURNAL, _content(folder / "journal.jsonl")):
         yield Kind.RESULTS
     if any((folder / name).is_file() for name in IN_A_COPY) or any(folder.glob(RECORDING)):
         yield Kind.COURSE
-    if any(path.is_file() and is_marked(path.read_bytes()) for path in folder.glob("solutions/*.ipynb")):
+    if any(is_marked(_content(path)) for path in folder.glob("solutions/*.ipynb")):
         yield Kind.MARKED  # The files of the hidden tests lie beside these notebooks.
 
 
-def of_file(name: str, data: bytes, depth: int = 0) -> Kind | None:
+def of_file(name: str, stream: IO[bytes], depth: int = 0) -> Kind | None:
     """Return the kind of a file, or None if learners may have it. An archive has the kind of what it holds."""
     path = PurePosixPath(name)
+    data = _examined(name, stream)
+    is_archive = ARCHIVE.match(data)
     inside = set()
-    for member, content in _members(data) if depth < MAX_DEPTH else ():
+    for member, content in _members(stream) if is_archive and depth < MAX_DEPTH else ():
         if f"/{member}".endswith(tuple(f"/{sign}" for sign in IN_A_COPY)):
             return Kind.COURSE
-        inside.add(of_file(member, content, depth + 1))
+        inside.add(of_file(member, io.BytesIO(content), depth + 1))
     if kind := next((kind for kind in reversed(Kind) if kind in inside), None):
         return kind
+    if TABLE.match(_header(name, data[:HEAD_BYTES])):
+        return Kind.RESULTS
     for kind, patterns in WRITTEN.items():
-        if any(re.search(pattern, data) for pattern in patterns):
+        if any((re.match if one.startswith(rb"\A") else re.search)(one, data) for one in patterns):
             return kind
     is_notebook = path.suffix == ".ipynb" or (data.lstrip()[:1] == b"{" and b'"nbformat"' in data)
-    is_answered = is_notebook and (EXERCISE_CELL.search(data) or CHECK_CALL.search(data))
-    if is_answered or data.endswith(PACKED) or MOODLE_DOWNLOAD in name or _is_answer(path, data):
+    is_answered = is_notebook and (EXERCISE_CELL.search(data) or CHECK_CELL.search(data))
+    if is_answered or data.endswith(PACKED) or LMS_NAME.search(name) or _defines_project(path, data):
         return Kind.SUBMISSION
-    return Kind.MARKED if (is_notebook or path.suffix == ".md") and is_marked(data) else None
+    if (is_notebook or path.suffix == ".md") and is_marked(data):
+        return Kind.MARKED
+    # A name is weak evidence, so it counts neither against the folder nor against the archive that holds the file.
+    return Kind.MARKED if depth == 0 and name.startswith("lessons/") and _is_named_like_an_answer(path) else None
 
 
 def is_marked(data: bytes) -> bool:
@@ -107,35 +125,62 @@ def is_marked(data: bytes) -> bool:
     return "BEGIN SOLUTION" in text or bool(EXERCISE_CELL.search(data)) or conventions.text_has_markers(text)
 
 
-def _is_answer(path: PurePosixPath, data: bytes) -> bool:
-    """Return whether a file is named after a lesson, or defines what a project asks for."""
+def _is_named_like_an_answer(path: PurePosixPath) -> bool:
+    """Return whether a file is named after a lesson or a project."""
     lessons = (*catalogue.lessons(), *catalogue.UNGRADED)
     names = [f"{catalogue.TOUR_NAME}_submission", *(lesson.notebook for lesson in lessons)]
     if path.suffix in (".ipynb", ".zip"):
         return any(name in path.stem for name in names)
-    if ".py" not in path.suffixes or CHECKS.search(str(path)):
+    return not CHECKS.search(str(path)) and any(path.name == lesson.project_file for lesson in lessons)
+
+
+def _defines_project(path: PurePosixPath, data: bytes) -> bool:
+    """Return whether a module defines what a project asks for."""
+    if ".py" not in path.suffixes or CHECKS.search(str(path)) or b"labsupport" not in data:
         return False
-    defined = {name.decode() for name in DEFINITION.findall(data)} if b"labsupport" in data else set()
-    return any(
-        path.name == lesson.project_file or any(one.takes and defined >= set(one.takes) for one in lesson.exercises)
-        for lesson in lessons
-        if lesson.project_file
-    )
+    defined = {name.decode() for name in DEFINITION.findall(data)}
+    exercises = (one for lesson in catalogue.lessons() if lesson.project_file for one in lesson.exercises)
+    return any(one.takes and defined >= set(one.takes) for one in exercises)
 
 
-def _members(data: bytes) -> Iterator[tuple[str, bytes]]:
-    """Yield the name and the content of each file in a zip or tar file, as far as they can be read."""
+def _header(name: str, head: bytes) -> bytes:
+    """Return a table's first cells with commas between them, however a spreadsheet has saved it."""
+    if SHEET.fullmatch(name):
+        return b",".join(SHEET_TEXT.findall(head))
+    return head.removeprefix(b"\xef\xbb\xbf").translate(bytes.maketrans(b";\t", b",,"), delete=b'"')
+
+
+def _examined(name: str, stream: IO[bytes]) -> bytes:
+    """Read as much of a file as can hold a sign."""
+    head = stream.read(HEAD_BYTES)
+    is_source = not {".ipynb", ".md", ".py"}.isdisjoint(PurePosixPath(name).suffixes)
+    has_more = len(head) == HEAD_BYTES and (is_source or DOCUMENT.match(head) or ARCHIVE.match(head))
+    return head + stream.read(MAX_BYTES) if has_more else head
+
+
+def _content(path: Path) -> bytes:
+    """Return the examined part of a file, or nothing if it cannot be read."""
+    with contextlib.suppress(OSError), path.open("rb") as stream:
+        return _examined(path.name, stream)
+    return b""
+
+
+def _members(stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
+    """Yield the name and the examined part of each file in a zip or tar file, as far as they can be read."""
+    stream.seek(0)
+    is_zip = stream.read(2) == b"PK"
+    stream.seek(0)
     # Each decompressor has its own exception types.
     with contextlib.suppress(Exception):
-        if data.startswith(b"PK"):
-            with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        if is_zip:
+            with zipfile.ZipFile(stream) as archive:
                 for entry in archive.infolist():
                     content = b""
                     with contextlib.suppress(Exception), archive.open(entry) as member:
-                        content = member.read(MAX_MEMBER_BYTES)
+                        content = _examined(entry.filename, member)
                     yield entry.filename, content
         else:
-            with tarfile.open(fileobj=io.BytesIO(data)) as tar:
+            with tarfile.open(fileobj=stream) as tar:
                 for info in tar:
-                    if info.isfile() and (stream := tar.extractfile(info)):
-                        yield info.name, stream.read(MAX_MEMBER_BYTES)
+                    if info.isfile() and (file := tar.extractfile(info)):
+                        yield info.name, _examined(info.name, file)

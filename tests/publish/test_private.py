@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
+import csv
 import io
 import json
+import pathlib
 import shutil
 import tarfile
+import tracemalloc
 import zipfile
 
+import openpyxl
 import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.publish import edition, private, question_files, release
 from tests import given
-from tests.publish.test_edits import course  # noqa: F401
+from tests.publish.test_edits import course, run  # noqa: F401
 
 FORMATS = sorted((given.ROOT / "tests/releases").glob("results_format_*/results"))
-ANSWER = json.dumps({"cells": [{"cell_type": "code", "source": 'check("00.1", Echoer)'}], "nbformat": 4}).encode()
+CHECK_CELL = {"cell_type": "code", "source": 'check("00.1", Echoer)'}
+ANSWER = json.dumps({"cells": [CHECK_CELL | {"id": "x-00-1"}], "nbformat": 4}).encode()
 MATERIAL = {
     "lessons/data/journal.jsonl": b'{"seed": 42}\n{"event": "start"}\n',
     "lessons/data/grades.csv": b"road,grade\nA1,4\n",
@@ -24,7 +29,11 @@ MATERIAL = {
     "lessons/data/__init__.py": b"",
     "lessons/flow.py": b"class Controller:\n    pass\n",
     "lessons/week1.ipynb": b'{"cells": [], "nbformat": 4}',
-    "docs/syllabus.md": b"# Syllabus\n",
+    "lessons/data/worksheet.ipynb": json.dumps({"cells": [CHECK_CELL], "nbformat": 4}).encode(),
+    "lessons/data/paxos.csv": b"learner,id,value\nL1,7,x\n",
+    "lessons/data/latency_100_200_run.csv": b"ms\n12\n",
+    "docs/syllabus.md": b"# Syllabus\nIt begins with: This file holds the feedback on your submission.\n",
+    "docs/05_kafka.zip": b"PK pictures",
 }
 
 
@@ -81,9 +90,12 @@ def test_a_report_is_recognized_on_its_own(root, results):
 
 SUBMISSIONS = {
     "a.txt": ANSWER,
+    "quiz.ipynb": ANSWER.replace(b"x-00-1", b"check-60-1"),
     "a.bin": zipped("ada.tgz", tarred("work.ipynb", ANSWER)),
     "ames_101_9001_mine.py": b"from labsupport import Node\nclass RaftNode(Node): ...\n",
     "Ada_7_assignsubmission_file_essay.pdf": b"%PDF",
+    "Lab 1_ada_attempt_2026-12-07-09-15-02.txt": b"Name: Ada Ames",
+    "4711-90210 - Ada Ames - Dec 7, 2026 915 AM - essay.pdf": b"%PDF",
 }
 
 
@@ -92,6 +104,72 @@ def test_a_submission_that_is_on_no_record_takes_its_folder_along(root, name):
     write(root, dict.fromkeys([f"lessons/{name}", f"docs/in/ada/{name}"], SUBMISSIONS[name]))
     write(root, {"docs/in/ben/essay.txt": b"mine"})
     assert withheld(root) == ["docs/in/", f"lessons/{name}"]
+    assert f"left out docs/in/, because its file ada/{name} may" in next(private.survey(root).report([]))
+
+
+def test_a_name_alone_keeps_out_only_that_file(root):
+    files = {"lessons/data/05_kafka_traces.zip": b"PK", "lessons/data/python_primer.ipynb": b"{}"}
+    write(root, files)
+    assert withheld(root) == list(files)
+
+
+def test_a_loose_download_from_canvas_stays_out_whole(root):
+    others = ("bellben_102_9002_essay.pdf", "colecy_LATE_103_text.html", "anon_x7Kp2_9004_notes.txt")
+    files = {"lessons/amesada_101_9001_work.ipynb": ANSWER} | {f"lessons/{name}": b"mine" for name in others}
+    write(root, files)
+    assert withheld(root) == sorted(files)
+
+
+@pytest.mark.parametrize("table", ["grades.csv", "changes.csv", "canvas.csv", "history.csv"])
+def test_a_table_stays_out_after_a_spreadsheet_has_saved_it(root, table):
+    rows = list(csv.reader((FORMATS[3] / table).read_text().splitlines()))
+    workbook = openpyxl.Workbook()
+    for row in rows:
+        workbook.active.append(row)
+    workbook.save(root / "lessons/data/a.xlsx")
+    (root / "lessons/data/a.txt").write_text("\n".join("\t".join(row) for row in rows))
+    assert withheld(root) == ["lessons/data/a.txt", "lessons/data/a.xlsx"]
+
+
+@pytest.mark.parametrize("out, table", [("lessons", "midterm.csv"), (".", "lessons/midterm.csv")])
+def test_a_table_that_the_term_names_stays_out(root, out, table):
+    shutil.copytree(FORMATS[3], root / out, dirs_exist_ok=True)
+    write(root / out, {"term.toml": f'[assignments.exam]\nmarks = "{table}"\n'.encode(), table: b"name,mark\nAda,9\n"})
+    assert "lessons/midterm.csv" in withheld(root)
+
+
+def test_an_unreadable_file_and_a_broken_link_are_left_out(root, monkeypatch):
+    write(root, {"lessons/data/locked.csv": b"ms\n"})
+    (root / "lessons/data/broken.csv").symlink_to("nowhere")
+    open_file = pathlib.Path.open
+
+    def refuse(path, *arguments, **options):
+        if path.name == "locked.csv":
+            raise PermissionError
+        return open_file(path, *arguments, **options)
+
+    monkeypatch.setattr(pathlib.Path, "open", refuse)
+    assert withheld(root) == ["lessons/data/locked.csv"]
+    private.survey(root).copy("lessons/data", root / "copy", without=())
+    assert (root / "copy/paxos.csv").exists()
+
+
+def test_a_large_data_file_is_not_read_into_memory(root):
+    with (root / "lessons/data/trace.bin").open("wb") as file:
+        file.truncate(40_000_000)
+    private.survey(root)  # This imports the lessons.
+    tracemalloc.start()
+    try:
+        assert "lessons/data/trace.bin" in private.survey(root).added
+        assert tracemalloc.get_traced_memory()[1] < 10_000_000
+    finally:
+        tracemalloc.stop()
+
+
+def test_check_names_results_but_does_not_fail_for_them(course, capsys):  # noqa: F811
+    shutil.copytree(FORMATS[3], course / "lessons/autumn")
+    assert run(check=True) == 0
+    assert "left out lessons/autumn/" in capsys.readouterr().out
 
 
 def test_the_record_names_the_folder_that_was_graded_and_the_class_list(root):
