@@ -55,8 +55,7 @@ class Survey:
 
         def ignored(parent: str, entries: list[str]) -> set[str]:
             prefix = Path(parent).relative_to(self.root).as_posix()
-            broken = {one for one in entries if not os.path.exists(Path(parent, one))}
-            return unwanted(parent, entries) | broken | {one for one in entries if self.kind_of(f"{prefix}/{one}")}
+            return unwanted(parent, entries) | {one for one in entries if self.kind_of(f"{prefix}/{one}")}
 
         shutil.copytree(self.root / folder, target, ignore=ignored)
 
@@ -177,7 +176,7 @@ def _tables(results: Path) -> list[Path]:
 
 
 def _files_in(root: Path, folder: str) -> Iterator[str]:
-    """Yield the files below a folder. The website and the wheel follow links to folders, so this does too."""
+    """Yield the files and the broken links below a folder. Like the website and the wheel, this follows links."""
     for parent, subfolders, files in os.walk(root / folder, followlinks=True):
         here = Path(parent)
         if here.is_symlink() and here.resolve() in (above.resolve() for above in here.parents):
@@ -185,7 +184,8 @@ def _files_in(root: Path, folder: str) -> Iterator[str]:
             continue
         prefix = f"{here.relative_to(root).as_posix()}/"
         subfolders[:] = [name for name in subfolders if not NOT_GIVEN_OUT.search(f"{prefix}{name}/")]
-        yield from (prefix + one for one in files if not NOT_GIVEN_OUT.search(prefix + one) and (here / one).is_file())
+        files = [one for one in files if os.path.isfile(here / one) or not os.path.exists(here / one)]
+        yield from (prefix + one for one in files if not NOT_GIVEN_OUT.search(prefix + one))
 
 
 def _folders(name: str) -> list[str]:

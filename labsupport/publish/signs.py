@@ -57,7 +57,9 @@ DEFINITION = re.compile(rb"^(?:class|def) +(\w+)", re.MULTILINE)
 # A lesson's checks may be named like its project, and define the same classes.
 CHECKS = re.compile(rf"(?:^|/)(?:{catalogue.CHECKS_FOLDER}|labsupport/lessons)/l\d\d_")
 # Moodle, Blackboard and Brightspace put these into the name of each submission.
-LMS_NAME = re.compile(r"_assignsubmission_|_attempt_\d{4}(?:-\d\d){5}|(?:^|/)\d+-\d+ - [^/]+- [^/]*\b20\d\d\b")
+LMS_NAME = re.compile(
+    r"_assignsubmission_|_attempt_\d{4}(?:-\d\d){5}|(?:^|/)\d+-\d+ - [^/]+- [^/]*20\d\d,? \d\d?[_.]?\d\d"
+)
 # Canvas's names can also be those of data files, so they count only beside a submission that has such a name.
 CANVAS_NAME = re.compile(r"[^/]+_(?:\d+|anon_[A-Za-z0-9]+)_(?:\d+_.+|link\.html|text\.html)|anon_[A-Za-z0-9]+_\d+_.+")
 PACKED = b"labsupport pack"  # ``pack`` ends a zip file with this comment.

@@ -33,6 +33,7 @@ MATERIAL = {
     "lessons/data/paxos.csv": b"learner,id,value\nL1,7,x\n",
     "lessons/data/latency_100_200_run.csv": b"ms\n12\n",
     "docs/syllabus.md": b"# Syllabus\nIt begins with: This file holds the feedback on your submission.\n",
+    "docs/2026-27 - Distributed Systems - Fall 2026.pdf": b"%PDF",
     "docs/05_kafka.zip": b"PK pictures",
 }
 
@@ -149,7 +150,7 @@ def test_an_unreadable_file_and_a_broken_link_are_left_out(root, monkeypatch):
         return open_file(path, *arguments, **options)
 
     monkeypatch.setattr(pathlib.Path, "open", refuse)
-    assert withheld(root) == ["lessons/data/locked.csv"]
+    assert withheld(root) == ["lessons/data/broken.csv", "lessons/data/locked.csv"]
     private.survey(root).copy("lessons/data", root / "copy", without=())
     assert (root / "copy/paxos.csv").exists()
 
