@@ -46,7 +46,10 @@ class Keeper:
     def attach(self, contents_manager: Any) -> None:
         """Follow the saves and the renames of one of Jupyter's contents managers."""
         contents_manager.register_pre_save_hook(self.before_save)
-        contents_manager.event_logger.add_listener(schema_id=contents_manager.event_schema_id, listener=self._on_event)
+        # jupyter_events before 0.8 refuses this listener's annotations. The versions then stay under the old name.
+        with contextlib.suppress(Exception):
+            events = contents_manager.event_logger
+            events.add_listener(schema_id=contents_manager.event_schema_id, listener=self._on_event)
 
     def before_save(self, model: dict[str, Any], path: str, **_: Any) -> None:
         """Keep the text that a save replaces, which another program may have written, and then the new text."""

@@ -6,9 +6,11 @@ import logging
 import random
 import shutil
 import subprocess
+from unittest import mock
 
 import nbformat
 import pytest
+from jupyter_events.logger import EventLogger
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
@@ -208,6 +210,13 @@ def test_versions_that_cannot_follow_stay_until_the_notebook_returns(server, pla
     server.rename(f"course/{NAME}", place)
     assert server.answers() == {"answer"}
     server.rename(place, f"course/{NAME}")
+    assert server.answers() == {"answer"}
+
+
+def test_saves_are_kept_if_an_old_jupyter_events_refuses_the_listener(tmp_path):
+    with mock.patch.object(EventLogger, "add_listener", side_effect=Exception("the signature differs")):
+        server = Server(tmp_path)
+    server.save(notebook_with("answer"))
     assert server.answers() == {"answer"}
 
 
