@@ -4,6 +4,7 @@ import shutil
 
 import pytest
 
+from labsupport.environment.downloads import DownloadError
 from tests import given
 from tests.javascript import eslint
 from tests.selection.scripts import is_script
@@ -14,7 +15,10 @@ SCRIPTS = list(filter(is_script, given.files()))
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory):
     folder = tmp_path_factory.mktemp("eslint")
-    eslint.install(folder)
+    try:
+        eslint.install(folder)
+    except DownloadError as error:
+        pytest.skip(f"ESLint is not installed: {error}")
     yield folder
     shutil.rmtree(folder)
 
