@@ -108,7 +108,9 @@ def test_the_routes_need_the_token_and_serve_only_stored_versions(server):
     notebook = new_notebook(cells=[new_code_cell("private = 1")])
     version = "course-backups/" + send("POST", versions, json=notebook).json()["path"]
     assert "private = 1" in send("GET", version).text
-    for method, path in (("POST", listing), ("POST", versions), ("GET", version)):
+    [listed] = send("GET", versions).json()  # A page of release 1.7.0 may still be open.
+    assert version.endswith(listed["path"]) and listed["removed"] == []
+    for method, path in (("POST", listing), ("GET", versions), ("POST", versions), ("GET", version)):
         assert send(method, path, token=None, json=notebook).status_code == 403
     for path in (versions, listing):
         assert send("POST", path, json={"cells": [1]}).status_code == 400
@@ -234,17 +236,32 @@ def test_two_tabs_conflict_only_over_different_text_and_a_dialog_in_one_lets_the
     assert "beside the dialog" in desk.copies()
 
 
-@pytest.mark.long
-def test_without_locks_the_page_saves_also_over_a_file_with_its_present_or_last_saved_text(desk):
+def test_without_locks_the_page_saves_over_its_present_or_last_saved_text_but_not_over_another_picture(desk):
+    def set_autosave(is_on):
+        desk.page.evaluate("window.jupyterapp.commands.execute('docmanager:toggle-autosave')")
+        desk.wait(f"window.jupyterapp.commands.isToggled('docmanager:toggle-autosave') === {json.dumps(is_on)}")
+
+    def change_both(change, text):
+        set_autosave(False)  # The page must not notice the other program's change before its own edit.
+        desk.page.evaluate(f"{PANEL}.context.save()")
+        desk.change_file(change)
+        set_answer(desk.page, text)
+        set_autosave(True)
+        desk.come_back()
+
     desk.page.evaluate("delete Navigator.prototype.locks")  # A page that is served over plain HTTP has none.
     desk.type("# saved")
     desk.wait_until_saved("# saved")
     for text in ("# equal", "# typed on"):
-        desk.change_file(lambda cells: cells[9].update(source="# equal", execution_count=777))
-        set_answer(desk.page, text)
+        change_both(lambda cells: cells[9].update(source="# equal", execution_count=777), text)
         until(lambda: '"execution_count": 777' not in desk.file.read_text(), "the page's save")
         desk.wait_until_saved(text)
-    expect(desk.page.get_by_text("has changed on disk")).to_have_count(0)
+    warning = desk.page.get_by_text("has changed on disk")
+    expect(warning).to_have_count(0)
+
+    change_both(lambda cells: cells[0].update(attachments={"new.png": {"image/png": "AAAA"}}), "# beside a picture")
+    until(lambda: warning.count() or "beside a picture" in desk.file.read_text(), "the page to decide")
+    assert "new.png" in desk.file.read_text()
 
 
 @pytest.mark.long

@@ -18,6 +18,7 @@
     value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
   const textOfCell = ({ cell_type, source, metadata }) => [cell_type, [source].flat().join(""), editedInCell(metadata)];
   const textOf = ({ metadata, cells }) => JSON.stringify([editedInNotebook(metadata), cells.map(textOfCell)], sortKeys);
+  const picturesOf = ({ cells }) => JSON.stringify(cells.flatMap((cell) => Object.entries(cell.attachments ?? {}).sort()), sortKeys);
 
   // The browser's tabs take turns with a file, so that none saves between another's look at the file and its save.
   // A tab that takes too long, as it does while it shows a dialog, loses its turn. Only a secure context has locks.
@@ -107,7 +108,9 @@
     async function acceptEqualText() {
       const options = { type: "file", format: "text", content: true, hash: true };
       const { content, hash, last_modified } = await app.serviceManager.contents.get(context.path, options);
-      if (![text(), saved.text].includes(textOf(JSON.parse(content)))) return false;
+      const file = JSON.parse(content);
+      if (![text(), saved.text].includes(textOf(file))) return false;
+      if (picturesOf(file) !== picturesOf(model.toJSON())) return false; // No earlier version keeps a pasted picture.
       context._updateContentsModel({ ...context.contentsModel, hash, last_modified }); // There is no public way.
       return true;
     }
