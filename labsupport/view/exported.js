@@ -10,10 +10,10 @@ document.addEventListener("DOMContentLoaded", () => {
 
   // Return the state of a widget and of all widgets in its layout. The title of a tab or a section becomes a label.
   function statesOf(id) {
-    const { state = {}, buffers } = modelOf(id);
+    const { state = {}, buffers, model_name } = modelOf(id); // JupyterLab omits defaults, such as `_model_name`.
     if (modelOf(state.layout).state?.display === "none") return [];
     const withTitle = (child, index) => [{ _model_name: "LabelModel", value: state.titles?.[index] }, ...statesOf(child)];
-    return [{ ...state, buffers }, ...(state.children ?? []).flatMap(withTitle)];
+    return [{ ...state, buffers, _model_name: model_name }, ...(state.children ?? []).flatMap(withTitle)];
   }
 
   function htmlOfText(text, tag = "div") {

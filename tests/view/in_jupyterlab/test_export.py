@@ -214,12 +214,18 @@ def test_an_export_keeps_the_learners_pictures_and_labels_and_their_text_stays_t
         assert not page.evaluate("window.ran")
 
 
+OWN_WIDGETS = """
+svg = widgets.Image(value=b'<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>', format="svg+xml")
+widgets.VBox([widgets.Label("My label"), widgets.HTML("My HTML"), svg, panel_with("Beside my own").widget])
+"""
+
+
 def test_a_notebook_that_jupyterlab_saved_is_exported_with_the_last_state_of_its_views(
     open_notebook, lab, new_context, screenshot
 ):
-    notebook = open_notebook(SETUP, *VIEWS)
+    notebook = open_notebook(SETUP + OWN_WIDGETS, *VIEWS)
     assert notebook.run_all()
-    expect(notebook.page.locator(".lab-live")).to_have_count(len(VIEWS) - 2)  # One is a card, and one has ended.
+    expect(notebook.page.locator(".lab-live")).to_have_count(1 + len(VIEWS) - 2)  # One is a card, and one has ended.
     notebook.page.get_by_label("no", exact=True).check()
     notebook.page.get_by_role("button", name="Next", exact=True).click()
     expect(notebook.page.get_by_text("Step 1 of 1")).to_be_visible()
@@ -232,4 +238,7 @@ def test_a_notebook_that_jupyterlab_saved_is_exported_with_the_last_state_of_its
         expect(page.get_by_text("Step 1 of 1")).to_be_visible()
         expect(page.locator(".jp-OutputArea").get_by_text("Hello <reader>")).to_be_visible()
         expect(page.locator(".lab-live button:visible")).to_have_count(0)
+        own = page.locator(".jp-OutputArea", has_text="Beside my own")
+        assert "My label" in own.inner_text() and "My HTML" in own.inner_text()
+        assert own.locator("img").evaluate("image => image.naturalWidth") == 7
         screenshot(page, "exported_saved_notebook", full_page=True)
