@@ -200,7 +200,7 @@ class Panel(Live):
 
         Args:
             knobs: The widgets.
-            keep_running: Whether the cells that you add in JupyterLab run beside the experiment, so that they can query
+            keep_running: Whether the cells that you add run beside the experiment, so that they can query
                 the system. A process that they spawn gets a box. A cell of the course or another `play` ends it.
         """
         if self._closed or self._performance:
