@@ -114,13 +114,14 @@ def test_diagrams_panel_tables_and_verdicts_render_without_a_kernel(page, theme,
     live.press("Home")
     expect(page.locator(".lab-st-told").first).to_contain_text("1 of ")
     expect(page.locator(".lab-hand")).to_have_count(2)  # One run has sliders, and the other uses ByHand.
-    expect(page.get_by_text("Possible next steps:")).to_be_visible()
-    panel = page.locator("section.lab-card", has_text="etcd")
-    expect(panel.filter(has_text="MiB").first).to_be_visible()
+    by_hand = page.get_by_text("Step 1 of 1: ponger sends pong")
+    expect(by_hand).to_be_visible()
+    cluster = page.get_by_role("group", name="The cluster")
+    expect(cluster.get_by_role("button", name=re.compile(r"etcd-\d: running, leader"))).to_be_visible()
     expect(page.locator(".lab-result", has_text="PASS 00.1")).to_be_visible()
     expect(page.get_by_text("Your progress: ")).to_be_visible()
     screenshot(page, f"exported_lesson_{theme}")
-    page.get_by_text("Possible next steps:").scroll_into_view_if_needed()
+    by_hand.scroll_into_view_if_needed()
     screenshot(page, f"exported_by_hand_{theme}")
 
 
