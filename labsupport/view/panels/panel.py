@@ -200,8 +200,9 @@ class Panel(Live):
 
         Args:
             knobs: The widgets.
-            keep_running: Whether the cells that you add run beside the experiment, so that they can query
-                the system. A process that they spawn gets a box. A cell of the course or another `play` ends it.
+            keep_running: Whether the cells that you add in JupyterLab or VS Code run beside the experiment, so that
+                they can query the system. A process that they spawn gets a box. A cell of the course or another `play`
+                ends it.
         """
         if self._closed or self._performance:
             raise LearnerError("This experiment has already been played.", do="run the cell that makes its panel again")
