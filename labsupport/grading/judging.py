@@ -191,6 +191,7 @@ def _better(first: Judgment, second: Judgment) -> Judgment:
         further=max(further, key=lambda one: one.credit, default=None),
         review=best.review or first.review or second.review,
         passes_default_seed=first.passes_default_seed or second.passes_default_seed,
+        is_spoiled=first.is_spoiled or second.is_spoiled,
     )
 
 

@@ -34,6 +34,10 @@ NO_SOCKETS = (
     "so grade again on a machine with namespaces (see docs/hosting.md)"
 )
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
+SPOILED = (
+    "the tests fail only because of what the learner's other answers left behind in the given data or on a server; "
+    "this answer does better with your solutions in their places"
+)
 # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
 SEED_FAILURE = "passes the check with the default seed, but fails with the class's seed"
 STAGE_FAILURE = "passes stage {done} with the default seed, but fails stage {failed} with the class's seed"
@@ -109,6 +113,8 @@ class Verdicts:
             return Judged(verdict)
         if is_seed_failure and seed_failures == "review":
             return Judged(verdict, Reason(Kind.SEED_FAILURE, exercise=exercise, summary=verdict.summary))
+        if judgment.is_spoiled:
+            return Judged(verdict, about(exercise, SPOILED))
         if answer.saved_pass and not is_seed_failure and verdict.cause is not Cause.HIDDEN_TEST:
             outcome = verdict.outcome.value.upper()
             return Judged(verdict, SAVED_PASS.format(exercise=exercise, outcome=outcome, summary=verdict.summary))

@@ -6,6 +6,8 @@
 3. ``release`` stores the result beside the lesson, without the hidden tests (`question`).
 4. `check` starts a process (`trying`) in which `driver` puts the learner's cells between the instructor's (`merging`),
    and runs them in IPython (`running`). If the tests fail, it retries without the learner's experiments (`attempts`).
+5. The grader tries an answer that still fails below the solutions of the other questions (`replacing`). If it then
+   passes, the instructor decides.
 
 The answer travels as source code: the cells that a kernel has run, or those of a submitted notebook. The tests and
 everything that the lesson gives always come from the instructor.

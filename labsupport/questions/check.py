@@ -2,6 +2,7 @@
 
 Hidden tests run in a second process, after the visible ones have passed. Learners read the verdict, so it has nothing
 that this process printed, and no message of an exception. Only the instructor gets those, through `GradedAnswer`.
+The grader tries a failed answer once more below the solutions (`replacing`), and keeps only whether it did better.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from labsupport.questions import beside, planning, reading
 from labsupport.questions.events import TESTS_FILE
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.question import BY_HAND, CELLS, Question, is_written
-from labsupport.questions.script import ANSWERS, Script, Work
+from labsupport.questions.script import ANSWERS, Role, Script, Work
 from labsupport.questions.trying import DRIVER, Tester
 
 
@@ -43,21 +44,19 @@ def check(answer: Answer, run: Run) -> str:
         run.unknown("not checked: this question needs a process of its own, so run its check on your computer")
     tester = Tester(answer, run, answer.endless if isinstance(answer, GradedAnswer) else set())
     solved = None if run.interactive else _solved(question, run)
-    visible = graded = question.script
-    files = question.files
-    if solved:
-        # If the learners' check runs no earlier tests, those must not cost a point that it has shown.
-        link = solved.visible[question.id]._replace(skips_tests=question.skips_tests)
-        visible = graded = planning.planned(link, question.files, answer, run).script
-    if solved and solved.graded[question.id].script.tests != visible.tests:
-        files = _with_hidden_files(question, run)
-        link = solved.graded[question.id]._replace(skips_tests=question.skips_tests)
-        graded = planning.planned(link, files, answer, run).script
-        visible = visible._replace(full_score=0)  # Only the whole cell's number is the score.
+    visible, graded, files = _scripts(question, solved, answer, run)
     work = _work(answer, visible) | {"may_guess": not question.has_hidden}
-    _require_score(tester.test(visible, work, question.files), visible, question)
-    if graded.tests != visible.tests:
-        _test_in_secret(tester, graded, {**work, "is_secret": True}, files, question)
+    try:
+        _require_score(tester.test(visible, work, question.files), visible, question)
+        if graded.tests != visible.tests:
+            _test_in_secret(tester, graded, {**work, "is_secret": True}, files, question)
+    except (Decided, ChildEnded) as ending:
+        has_others = any(cell.role is Role.ANSWER for cell in graded.cells)
+        if solved and has_others and isinstance(answer, GradedAnswer) and not _is_unknown(ending):
+            earned = ending.fields.get("score", 0) if isinstance(ending, Decided) else 0
+            work |= {"is_secret": True, "solutions": solved.graded[question.id].solutions}
+            answer.is_spoiled = _share_below_solutions(tester, graded, work, files, question) > earned
+        raise
     condition = ", but only without your experiments" if tester.has_retried else ""
     if run.interactive and (stuck := _unfinished_tests(visible, tester.endless)):
         condition += f". This check first waited for the tests of {', '.join(stuck)}, which did not finish"
@@ -66,13 +65,54 @@ def check(answer: Answer, run: Run) -> str:
     return f"all tests pass{condition}"
 
 
+def plan(answer: Answer, run: Run) -> None:
+    """Work out the plans that `check` needs for the question of `run`, so that `planning.known` has them."""
+    assert isinstance(run.exercise, Question)
+    _scripts(run.exercise, _solved(run.exercise, run), answer, run)
+
+
+def _scripts(
+    question: Question, solved: reading.Solved | None, answer: Answer, run: Run
+) -> tuple[Script, Script, Mapping[str, str]]:
+    """Return the script of the visible tests, that of all tests, and the files that the latter gets."""
+    if not solved:
+        return question.script, question.script, question.files
+    # If the learners' check runs no earlier tests, those must not cost a point that it has shown.
+    link = solved.visible[question.id]._replace(skips_tests=question.skips_tests)
+    visible = planning.planned(link, question.files, answer, run).script
+    if solved.graded[question.id].script.tests == visible.tests:
+        return visible, visible, question.files
+    files = _with_hidden_files(question, run)
+    link = solved.graded[question.id]._replace(skips_tests=question.skips_tests)
+    graded = planning.planned(link, files, answer, run).script
+    return visible._replace(full_score=0), graded, files  # Only the whole cell's number is the score.
+
+
+def _is_unknown(ending: Decided | ChildEnded) -> bool:
+    return isinstance(ending, Decided) and ending.outcome is Outcome.UNKNOWN
+
+
+def _share_below_solutions(
+    tester: Tester, script: Script, work: Mapping[str, Any], files: Mapping[str, str], question: Question
+) -> float:
+    """Return the share of the points that the answer earns in a run with solutions. Nothing else leaves that run."""
+    secret = tester.answer.bare()
+    secret.children = []
+    # An earlier test that waited forever for the learner's answer may finish with the solution.
+    tests = [cell for cell in script.cells if cell.role in (Role.GIVEN, Role.TEST)]
+    endless = {key for key in tester.endless if not any(cell.has(key) for cell in tests)}
+    try:
+        _require_score(Tester(secret, tester.run, endless).test(script, work, files), script, question)
+    except (Decided, ChildEnded) as ending:
+        if _is_unknown(ending) or not secret.children[-1].has_started:
+            tester.run.unknown("the answer failed, and its trial below the solutions gave no result; grade again")
+        return ending.fields.get("score", 0) if isinstance(ending, Decided) else 0
+    return 1
+
+
 def _unfinished_tests(script: Script, endless: Collection[str]) -> list[str]:
     """Return the IDs of the earlier questions whose tests have one of the `endless` statements."""
-    return [
-        cell.question
-        for cell in script.cells
-        if cell.question and any(cell.key(int(key.partition(" ")[2])) == key for key in endless)
-    ]
+    return [cell.question for cell in script.cells if cell.question and any(map(cell.has, endless))]
 
 
 def _with_hidden_files(question: Question, run: Run) -> Mapping[str, str]:
@@ -128,7 +168,7 @@ def _test_in_secret(
     except (Decided, ChildEnded) as ending:
         if isinstance(ending, Decided) and ending.fields.get("cause") is Cause.CHECK_RAISED:
             raise check_failed("the hidden tests could not be prepared") from None  # The message may reveal them.
-        if isinstance(ending, Decided) and ending.outcome is Outcome.UNKNOWN:
+        if _is_unknown(ending):
             raise
         [child] = secret.children
         if not child.has_started:

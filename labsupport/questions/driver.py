@@ -23,7 +23,7 @@ from labsupport import statements
 from labsupport.checks import answer_files, assertions
 from labsupport.checks.shell import Shell
 from labsupport.observe.child.reporting import user_frames
-from labsupport.questions import attempts, merging
+from labsupport.questions import attempts, merging, replacing
 from labsupport.questions.events import CHANGED, LAST_ATTEMPT, REACHED, STARTED, TESTS_FILE
 from labsupport.questions.names import Names, nodes, reads
 from labsupport.questions.running import Notebook
@@ -45,16 +45,18 @@ def run_tests(
     urls: Mapping[str, Sequence[str]],
     files: Mapping[str, str],
     is_secret: bool = False,
+    solutions: Mapping[str, str] | None = None,
 ) -> dict[str, float | None] | None:
     """Return the score of tests that pass, or raise the exception that best explains why they do not.
 
-    The result is None if there is no such `attempt`.
+    The result is None if there is no such `attempt`, or if the `solutions` replace nothing.
 
     Args:
         is_history: Whether `work` comes from a kernel, instead of from a notebook.
         attempt: 0 runs the notebook as it is. See `attempts.retries` for the others, and for `may_guess`.
         endless: The keys of the statements that never ended, or that ended the process, in an earlier run.
         is_secret: Whether to remove all files afterward, because a later process may share this sandbox.
+        solutions: The source of each solution by ID, to run in the places of the answers that this one does not use.
     """
     question = Script.from_json(script)
     own = [Work(*one) for one in work]
@@ -62,6 +64,11 @@ def run_tests(
         own = merging.identified(question, [Work("", one.source) for one in own])  # Release 1.6.0 stored no IDs.
     cells = merging.merged(question, merging.identified(question, own) if is_history else own)
     written = answer_files.written(cell.source for cell in cells)
+    if solutions:
+        if (replaced := replacing.with_solutions(cells, question.tests, solutions)) == cells:
+            tell(LAST_ATTEMPT)
+            return None
+        cells = replaced
     cells = attempts.first(question, cells)
     lost = _lost(cells, endless, question.tests)
     cells = attempts.without(cells, lost)

@@ -1,4 +1,4 @@
-"""Carry the failure of a hidden test to the instructor, apart from the verdict that the learner reads."""
+"""Carry what only the instructor may learn about a failure, apart from the verdict that the learner reads."""
 
 from __future__ import annotations
 
@@ -13,10 +13,12 @@ class GradedAnswer(Answer):
 
     Attributes:
         hidden_failure: The verdict that a failed hidden test would have given if it were visible.
+        is_spoiled: Whether it does better with the solutions in the places of the answers that it does not use.
         endless: See `Tester.endless`. The questions of one notebook share it, so that they wait for a loop only once.
     """
 
     hidden_failure: Verdict | None = None
+    is_spoiled = False
 
     def __init__(self, *arguments: Any, endless: set[str] | None = None, **options: Any) -> None:
         super().__init__(*arguments, **options)

@@ -53,6 +53,10 @@ class Cell(NamedTuple):
         """Return what identifies one of its statements in the other questions of the same notebook."""
         return f"{hashlib.sha256(self.source.encode(errors='replace')).hexdigest()[:16]} {index}"
 
+    def has(self, key: str) -> bool:
+        """Return whether a `key` is that of one of its statements."""
+        return self.key(int(key.partition(" ")[2])) == key
+
 
 class Script(NamedTuple):
     """The source of a test cell, and the instructor's cells above it.

@@ -11,6 +11,7 @@ from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.publish import conversion
 from labsupport.questions import planning, reading
+from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.script import Work
 from tests.questions.authoring import NAME, code, save
 
@@ -58,6 +59,24 @@ class Quiz:
             assert all(one.outcome.value != "unknown" for one in verdicts), verdicts
             marks.append(question.points * max((one.credit for one in verdicts), default=0))
         return marks
+
+    def results(self, cells):
+        """Return the points for each question, or "queue" if other answers have spoiled it."""
+        results = []
+        endless = set()
+        found = self._pristine.assemble(self._pristine.recognized(self._parsed(cells)))
+        for question, answer in zip(self.questions, found, strict=True):
+            tried = []
+            for attempt in [] if answer.missing else [answer, *answer.alternatives]:
+                plain = question.answer([Work(*part) for part in attempt.parts], is_history=False)
+                graded = GradedAnswer(plain.takes, plain.kind, plain.data, launch=self.forks.launch, endless=endless)
+                verdict = run_check(question, graded, seed=1)
+                assert verdict.outcome.value != "unknown", verdict
+                tried.append((verdict.credit, graded.is_spoiled))
+            credit = max((credit for credit, _ in tried), default=0)
+            is_spoiled = credit < 1 and any(is_spoiled for _, is_spoiled in tried)
+            results.append("queue" if is_spoiled else round(question.points * credit, 6))
+        return results
 
     def plan(self, question):
         answer = Answer((), "source", b"", launch=self.forks.launch)

@@ -78,6 +78,7 @@ class Judgment:
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
         further: The failure that a learner sees, if it is in a later stage than `verdict`.
         hidden_failure: The failed hidden test with its values. Only the review shows it, so no `Mark` holds it.
+        is_spoiled: Whether a question failed only because of what the learner's other answers left behind.
     """
 
     verdict: Verdict
@@ -89,6 +90,7 @@ class Judgment:
     passes_default_seed: bool = False
     further: Verdict | None = None
     hidden_failure: Verdict | None = None
+    is_spoiled: bool = False
 
     @property
     def is_suspect(self) -> bool:

@@ -182,7 +182,9 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             review = review or causes.exceeded_limit(verdict, answer.interrupted.is_set(), raised)
         if is_last_run or starved or review:
             hidden = None if answer.hidden_failure is None else _short(answer.hidden_failure)
-            return Judgment(verdict, starved=starved, review=review, hidden_failure=hidden)
+            return Judgment(
+                verdict, starved=starved, review=review, hidden_failure=hidden, is_spoiled=answer.is_spoiled
+            )
         second = self._judgment(sandbox, dataclasses.replace(order, seed=DEFAULT_SEED), exercise_id, answer.data)
         review = f"with the default seed, {second.review or second.verdict.summary}" if second.is_provisional else ""
         seen = second.verdict

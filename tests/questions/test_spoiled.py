@@ -1,0 +1,188 @@
+"""A failure goes to the queue exactly if other answers, which the question does not use, have caused it."""
+
+import json
+import random
+
+import pytest
+
+from labsupport.observe.child import process
+from labsupport.questions import trying
+from tests.questions.authoring import NAME, answered, code, grade, hidden, labsupport, save, solution
+from tests.questions.marking import Quiz
+
+SAMPLES = "samples = [30, 250, 10, 120, 20]"
+MEDIAN = "def median(values): return sorted(values)[len(values) // 2]"
+SORTING = "def median(values):\n    values.sort()\n    return values[len(values) // 2]"
+SLOW = "def first_slow(values): return next(one for one in values if one > 100)"
+SLOW_TEST = "assert first_slow(samples) == 250"
+LATENCY = [SAMPLES, solution(MEDIAN), "assert median(samples) == 30", solution(SLOW), SLOW_TEST]
+ACQUIRE = "def acquire(owner): return locks.setdefault('lock', owner) == owner"
+OTHER_KEY = ACQUIRE.replace("'lock'", "'other'")
+FREE = "def free(): return locks.pop('lock', None) is not None"
+LOCKS = ["locks = {}", solution(ACQUIRE), "assert acquire('ann') and 'lock' in locks", solution(FREE)]
+LOCKS += ["assert free() and not locks"]
+BLANK = "def acquire(owner):\n    raise NotImplementedError"
+MODULE = "%%writefile quorum.py\ndef majority(n): return n // 2 + 1"
+QUORUM = [
+    "%%writefile quorum.py\n" + solution(MODULE.partition("\n")[2]),
+    "import quorum\nassert quorum.majority(4) == 3",
+]
+QUORUM[1] = code(QUORUM[1], "points-1")
+HALF = "def half(n): return n // 2"
+SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_slow([200]) == 200])"
+
+
+@pytest.mark.parametrize(
+    ("lesson", "answers", "results"),
+    [
+        # A right, a wrong and a blank answer leave other data than the solution does.
+        (LATENCY, [SORTING, SLOW], [1, "queue"]),
+        (LOCKS, [OTHER_KEY, FREE], [0, "queue"]),
+        (LOCKS, [BLANK, FREE], [0, "queue"]),
+        (LOCKS, ["def acquire(owner: return", FREE], [0, "queue"]),
+        (LOCKS, [([], BLANK, [OTHER_KEY]), FREE], [0, "queue"]),
+        ([*LATENCY[:4], f"assert first_slow([101])\n{hidden(SLOW_TEST)}"], [SORTING, SLOW], [1, "queue"]),
+        (
+            [f"{SAMPLES}\n{solution(MEDIAN)}", *LATENCY[2:]],
+            [f"{SAMPLES}\n{SORTING}", SLOW],
+            [1, "queue"],
+        ),
+        (
+            [
+                "rows = []",
+                solution("rows.append(1)"),
+                code("assert rows", "points-1"),
+                solution("n = len(rows)"),
+                "assert n == 1",
+            ],
+            ["rows += [1, 1]", "n = len(rows)"],
+            [1, "queue"],
+        ),
+        # The answer keeps the imports and the helpers that the learner put into the other cell.
+        (
+            LATENCY,
+            [
+                f"import operator\nLIMIT = {{}}\nLIMIT['ms'] = 100\n{SORTING}",
+                SLOW.replace("one > 100", "operator.gt(one, LIMIT['ms'])"),
+            ],
+            [1, "queue"],
+        ),
+        (LATENCY, [f"LIMIT = 10\n{SORTING}", SLOW.replace("100", "LIMIT")], [1, 0]),
+        # It gets no import and no helper that only the other solution has.
+        (
+            [SAMPLES, solution(f"import math\n{MEDIAN}"), *LATENCY[2:]],
+            [MEDIAN, SLOW.replace("100", "math.floor(100)")],
+            [1, 0],
+        ),
+        ([SAMPLES, solution(f"LIMIT = 100\n{MEDIAN}"), *LATENCY[2:]], [MEDIAN, SLOW.replace("100", "LIMIT")], [1, 0]),
+        # The answer or its test uses the learner's own earlier answer.
+        (LOCKS, [OTHER_KEY, f"{FREE} and not acquire is None"], [0, 0]),
+        ([*LOCKS[:4], "acquire('ann')\nassert free()"], [OTHER_KEY, FREE], [0, 0]),
+        ([*LOCKS[:4], "def hold(): acquire('ann')", "hold()\nassert free()"], [BLANK, FREE], [0, 0]),
+        (
+            [solution(HALF), "assert half(5) == 2", solution("q = half(5) + 1"), "assert q == 3"],
+            ["half = abs", "q = half(5) + 1"],
+            [0, 0],
+        ),
+        ([solution("n = 5"), "assert n == 5", solution("q = n // 2"), "assert q == 2"], ["pass", "q = n // 2"], [0, 0]),
+        (
+            [*QUORUM, solution("import quorum\nq = quorum.majority(5)"), "assert q == 3"],
+            [MODULE.replace("+ 1", ""), "import quorum\nq = quorum.majority(5)"],
+            [0, 0],
+        ),
+        # The answer itself is wrong.
+        (LOCKS, [ACQUIRE.replace("owner", "who"), "def free(): return True"], [1, 0]),
+        (LOCKS, [OTHER_KEY, "def free(): return True"], [0, 0]),
+        (LATENCY, [SORTING, "def first_slow(values): return values[0]"], [1, 0]),
+        # Partial credit waits only if it would be higher.
+        (
+            [*LATENCY[:2], code(LATENCY[2], "points-1"), LATENCY[3], code(SCORED, grade_id="t", grade=True, points=3)],
+            [SORTING, SLOW.replace(">", ">=")],
+            [1, "queue"],
+        ),
+        (
+            [*LATENCY[:2], code(LATENCY[2], "points-1"), LATENCY[3], code(SCORED, grade_id="t", grade=True, points=3)],
+            [MEDIAN.replace("values", "v"), SLOW.replace(">", ">=")],
+            [1, 2],
+        ),
+    ],
+)
+def test_only_a_failure_that_other_answers_caused_waits(tmp_path, forks, lesson, answers, results):
+    quiz = Quiz(tmp_path, lesson, forks)
+    assert quiz.results(quiz.filled(*answers)) == results
+
+
+# Each question works on its own list. An answer is right or wrong, and may also empty the list of another question.
+def generated(chance):
+    """Return a lesson, a learner's answers, and the results that follow from how they were made."""
+    count = chance.randint(2, 4)
+    lesson = [f"data = [[n, n] for n in range({count})]"]
+    answers, results, is_right, emptied, calls = [], [], [], {}, []
+    for n in range(count):
+        lesson += [
+            solution(f"def total{n}(): return sum(data[{n}]) + len(data[{n}])"),
+            f"assert total{n}() == {2 * n + 2}",
+        ]
+        kind = chance.choice(["right", "right", "wrong", "blank"])
+        victim = chance.randrange(n + 1, count) if n + 1 < count and chance.random() < 0.5 else None
+        callee = chance.randrange(n) if n and chance.random() < 0.3 else None
+        lines = [f"data[{victim}].clear()"] * (victim is not None) + [f"total{callee}"] * (callee is not None)
+        lines.append(f"return 2 * len(data[{n}]) * {n + 1} // 2 + {int(kind == 'wrong') * 99}")
+        is_blank = kind == "blank"
+        answers.append(f"def total{n}():\n    " + ("raise NotImplementedError" if is_blank else "\n    ".join(lines)))
+        is_right.append(kind == "right")
+        calls.append(set() if is_blank or callee is None else {callee, *calls[callee]})
+        if victim is not None and not is_blank:
+            emptied.setdefault(victim, set()).add(n)
+        culprits = emptied.get(n, set())
+        results.append(0 if not is_right[n] or culprits & calls[n] else "queue" if culprits else 1)
+    return lesson, answers, results
+
+
+@pytest.mark.parametrize("seed", [*range(12), *(pytest.param(n, marks=pytest.mark.long) for n in range(12, 100))])
+def test_generated_answers_wait_exactly_if_an_unused_answer_has_spoiled_them(seed, forks, tmp_path):
+    lesson, answers, results = generated(random.Random(seed))
+    quiz = Quiz(tmp_path, lesson, forks)
+    cells = quiz.filled(*answers)
+    assert quiz.results(cells) == results, answers
+    assert quiz.check(cells, has_ids=True) == [0 if one == "queue" else one for one in results], answers
+
+
+def test_an_earlier_test_that_hung_runs_again_with_the_solution(tmp_path, forks, monkeypatch):
+    quiz = Quiz(tmp_path, LOCKS, forks)
+    for question in quiz.questions:
+        quiz.plan(question)
+    monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
+    monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 0.2)
+    assert quiz.results(quiz.filled("def acquire(owner):\n    while True: pass", FREE)) == [0, "queue"]
+
+
+def test_grade_queues_a_spoiled_server_and_shows_no_solution(tmp_path):
+    secret = "a-word-of-the-solution"
+    given = "import redis\nfrom labsupport import Redis\nclient = redis.from_url(Redis.shared().start().url)"
+    free = "def free():\n    print(client.get('lock'))\n    return client.delete('lock')"
+    lesson = [given, solution(f"def acquire(): return client.set('lock', {secret!r})"), "assert acquire()"]
+    save(tmp_path / "own/solutions" / NAME, [*lesson, solution(free), "assert free() == 1"])
+    labsupport("release", "--extra", tmp_path / "own")
+    work = {
+        "ada": {"60.1": "def acquire(): return client.set('other', 1)", "60.2": free},
+        "ben": {"60.2": free},
+        "cy": {"60.2": "def free(): raise ValueError(client.get('lock'))"},
+    }
+    for name, answers in work.items():
+        save(tmp_path / "class" / name / NAME, answered(tmp_path / "own/lessons" / NAME, answers))
+    found = grade(tmp_path, tmp_path / "own", status=1)
+    assert {
+        name: (one["60.2"]["points"], "other answers" in one["60.2"].get("review", "")) for name, one in found.items()
+    } == {
+        "ada": (0, True),
+        "ben": (0, True),
+        "cy": (0, False),
+    }
+    assert not [
+        path for path in (tmp_path / "out").rglob("*") if path.is_file() and secret.encode() in path.read_bytes()
+    ]
+
+    (tmp_path / "out/changes.csv").write_text("learner,lesson,mark\nada,60.2,1\nben,60.2,0\n")
+    found = grade(tmp_path, tmp_path / "own")
+    assert [found[name]["60.2"]["points"] for name in work] == [1, 0, 0], json.dumps(found)
