@@ -206,6 +206,7 @@ class _Trial:
         self._servers = servers
         self._forks = forks
         self.notes: list[str] = []
+        self._passed: set[str] = set()  # The solutions of these questions have passed while they were planned.
 
     def outputs(self, used: Files) -> set[str]:
         """Return the files that the solutions write. A run of the notebook has left them, and they may be answers."""
@@ -222,6 +223,8 @@ class _Trial:
         visible = graded = self._plan(one, self._solved.visible[one.id], one.files)
         if one.has_hidden:
             graded = self._plan(one, self._solved.graded[one.id], {**one.files, **beside.encoded(used.hidden)})
+        if visible.has_passed and graded.has_passed:
+            self._passed.add(one.id)
         # Only the whole cell's number is the score, but the visible tests also run by themselves.
         notes = [*graded.notes, *(note for note in visible.notes if note.startswith("runs without"))]
         self.notes += [f"{one.id} {note}" for note in dict.fromkeys(notes)]
@@ -241,8 +244,7 @@ class _Trial:
     def problems(self, questions: Sequence[Question], used: Files) -> Iterator[str]:
         """Describe each solution that does not pass, and each starter that does."""
         for one in (one for one in questions if not question.is_written(one)):
-            verdict = self._judged(one, self._answer(one))
-            if not verdict:
+            if one.id not in self._passed and not (verdict := self._judged(one, self._answer(one))):
                 result = "could not be tested" if verdict.outcome is Outcome.UNKNOWN else "fails its tests"
                 details = textwrap.indent("\n".join([verdict.summary, *verdict.evidence]), "    ")
                 yield f"the solution of {one.id} ({one.title}) {result}:\n{details}"

@@ -65,10 +65,11 @@ def check(answer: Answer, run: Run) -> str:
     return f"all tests pass{condition}"
 
 
-def plan(answer: Answer, run: Run) -> None:
-    """Work out the plans that `check` needs for the question of `run`, so that `planning.known` has them."""
-    assert isinstance(run.exercise, Question)
-    _scripts(run.exercise, _solved(run.exercise, run), answer, run)
+def new_plans(question: Question, answer: Answer, run: Run) -> dict[str, str]:
+    """Work out the plans that `check` still needs for a question, and return them for `planning.adopt`."""
+    earlier = planning.known()
+    _scripts(question, _solved(question, run), answer, run)
+    return {key: json.dumps(plan.script) for key, plan in planning.known().items() if key not in earlier}
 
 
 def _scripts(

@@ -1,7 +1,7 @@
 """Try a question's solution, to find out which of the instructor's cells its tests run below.
 
 Every cell above the tests runs, including the earlier test cells. That changes only if the solution then fails.
-``release`` stores the plan for learners, and each grading process works it out again.
+``release`` stores the plan for learners. ``grade`` works it out again, once, and hands it to all its processes.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import ast
 import collections
 import hashlib
 import json
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from labsupport.checks.answer import Answer, ChildEnded
@@ -27,11 +27,16 @@ SEEDS = 3  # A solution that uses `random` is tried with this many seeds.
 
 
 class Plan(NamedTuple):
-    """The script that answers are tested with, what its author should know, and the files that the solution writes."""
+    """The script that answers are tested with, what its author should know, and the files that the solution writes.
+
+    Attributes:
+        has_passed: Whether the solution has passed exactly this script.
+    """
 
     script: Script
-    notes: list[str]
-    outputs: set[str]
+    notes: Sequence[str] = ()
+    outputs: Collection[str] = ()
+    has_passed: bool = False
 
 
 _plans: dict[str, Plan] = {}
@@ -49,10 +54,21 @@ def planned(link: Link, files: Mapping[str, str], answer: Answer, run: Run) -> P
         trial.max_servers = 1  # Release 1.7.0 gave all services one server, and a test may rely on that.
         script = trial.choose()
     whole = link.script._replace(servers=trial.servers)
-    plan = Plan(script or whole, list(trial.notes(script)) if script else [], trial.outputs)
-    if script:
-        _plans[key] = plan
-    return plan
+    if not script:
+        return Plan(whole, outputs=trial.outputs)
+    _plans[key] = Plan(script, list(trial.notes(script)), trial.outputs, has_passed=not trial.endless)
+    return _plans[key]
+
+
+def known() -> dict[str, Plan]:
+    """Return this process's plans. Each key is a digest of everything that its plan depends on."""
+    return dict(_plans)
+
+
+def adopt(scripts: Mapping[str, str]) -> None:
+    """Take over the plans of another process, given the JSON form of each one's script."""
+    for key in scripts.keys() - _plans.keys():
+        _plans[key] = Plan(Script.from_json(json.loads(scripts[key])))
 
 
 def passes_alone(link: Link, files: Mapping[str, str], answer: Answer, run: Run) -> bool:
@@ -69,7 +85,8 @@ class _Trial:
         self._solution = Answer((), "source", b"", launch=answer.launch)
         self._solution.interrupted = answer.interrupted
         lesson = str(getattr(run.exercise, "folder", ""))
-        self._tester = Tester(self._solution, run, _endless.setdefault(lesson, set()))
+        self.endless = _endless.setdefault(lesson, set())
+        self._tester = Tester(self._solution, run, self.endless)
         self._started: dict[str, list[str]] = {}  # For each script that has passed, the servers that its cells start.
         self.outputs: set[str] = set()
         self.max_servers = MAX_SERVERS

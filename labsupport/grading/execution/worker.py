@@ -35,6 +35,8 @@ from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
 from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch, result_by_cpu_time
 from labsupport.processes import garbage
+from labsupport.questions import planning
+from labsupport.questions.check import new_plans
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.question import CELLS, Question, encoded
 from labsupport.questions.script import Work
@@ -107,11 +109,25 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
     def execute(self, order: Order) -> Reply:
         """Execute a grading request: read the files that it lists, and judge the exercises that it contains."""
         files = tuple(map(self._reader.read, order.files))
-        if not order.exercises:
+        if not (order.exercises or order.to_plan):
             return Reply(files)
         self._reader.close()
-        self._prepare(order.exercises)
+        self._prepare(order.exercises or [order.to_plan])
+        if order.to_plan:
+            return Reply(plans=self._plans(order))
+        planning.adopt(order.plans)
         return Reply(files, self._judgments(order))
+
+    def _plans(self, order: Order) -> dict[str, str]:
+        """Plan a question. If that fails, its check tries again, and reports the reason in its verdict."""
+        question = self._exercises[order.to_plan]
+        assert isinstance(question, Question)
+        with Sandbox(self.zygote) as sandbox, contextlib.suppress(Exception):
+            answer = Answer((), "source", b"", launch=self._launcher(sandbox, [question.id]))
+            run = Run(question, order.seed, True, answer.interrupted, self.servers.lend)
+            with watched(order.timeout_s, answer.interrupted.set):
+                return new_plans(question, answer, run)
+        return {}
 
     def _judgments(self, order: Order) -> dict[str, Judgment]:
         """Run the checks for the exercises in a grading request. Each gets a verdict, whatever the submitted code does.
