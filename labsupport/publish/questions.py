@@ -26,12 +26,13 @@ from labsupport.publish.question_files import Files
 from labsupport.questions import beside, planning, question, reading
 from labsupport.questions.links import Link
 from labsupport.questions.question import Question
-from labsupport.questions.script import Role, Work
+from labsupport.questions.script import SKIP_TAG, Role, Work
 
 Result = TypeVar("Result")
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
 LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
+SLOW_CELL_S = 1.0  # A given cell is named if it takes this long in every trial.
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
@@ -74,7 +75,7 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)}
         )
         earlier = question.released(folder)
-        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *trial.notes]
+        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *trial.notes, *trial.slow_cells()]
         lines += _missing_images(cells, root, given)
         for words, names in {
             "learners get": given,
@@ -207,6 +208,7 @@ class _Trial:
         self._forks = forks
         self.notes: list[str] = []
         self._passed: set[str] = set()  # The solutions of these questions have passed while they were planned.
+        self._seconds: dict[str, list[float]] = {}  # Each given cell takes these times while one learner is graded.
 
     def outputs(self, used: Files) -> set[str]:
         """Return the files that the solutions write. A run of the notebook has left them, and they may be answers."""
@@ -225,10 +227,22 @@ class _Trial:
             graded = self._plan(one, self._solved.graded[one.id], {**one.files, **beside.encoded(used.hidden)})
         if visible.has_passed and graded.has_passed:
             self._passed.add(one.id)
+        for plan in (visible, graded) if one.has_hidden else (visible,):
+            for name, seconds in plan.seconds.items():
+                self._seconds.setdefault(name, []).append(seconds)
         # Only the whole cell's number is the score, but the visible tests also run by themselves.
         notes = [*graded.notes, *(note for note in visible.notes if note.startswith("runs without"))]
         self.notes += [f"{one.id} {note}" for note in dict.fromkeys(notes)]
         return dataclasses.replace(one, script=visible.script)
+
+    def slow_cells(self) -> Iterator[str]:
+        """Describe each given cell that delays the tests which have been `planned`."""
+        for cell in self._cells:
+            if min(times := self._seconds.get(cell["id"], [0.0])) >= SLOW_CELL_S:
+                yield (
+                    f"{conversion.describe(cell)} takes {min(times):.0f} s before each test below it, or {sum(times):.0f} s "
+                    f"for each learner that you grade; if no answer or test needs it, give it the tag {SKIP_TAG}"
+                )
 
     def _plan(self, one: Question, link: Link, files: Mapping[str, str]) -> planning.Plan:
         return self._tried(planning.planned, one, link, files)

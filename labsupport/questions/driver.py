@@ -14,6 +14,7 @@ import reprlib
 import shutil
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -27,7 +28,7 @@ from labsupport.questions import attempts, merging, replacing
 from labsupport.questions.events import CHANGED, LAST_ATTEMPT, REACHED, STARTED, TESTS_FILE
 from labsupport.questions.names import Names, nodes, reads
 from labsupport.questions.running import Notebook
-from labsupport.questions.script import LEARNERS, Cell, Role, Script, Work
+from labsupport.questions.script import LEARNERS, SKIP_TAG, Cell, Role, Script, Work
 from labsupport.slicing import Position
 
 UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
@@ -159,7 +160,7 @@ class _Progress:
         if (number, index) == self._at:
             return
         may_skip = number < len(self._cells) and self._cells[number].role is not Role.OWN
-        self._tell(REACHED, cell=number, key=self._cells[number].key(index) if may_skip else "")
+        self._tell(REACHED, cell=number, key=self._cells[number].key(index) if may_skip else "", began=time.monotonic())
         self._at = Position(number, index)
 
     def is_in_learners_cell(self) -> bool:
@@ -189,7 +190,7 @@ def _run(
     notebook = Notebook(cells, script.tests, progress)
     random.seed(script.seed)
     notebook.run_cells()
-    errors = [(error, cell.source) for error, cell in notebook.errors]
+    errors = [*_skipped_names(script), *((error, cell.source) for error, cell in notebook.errors)]
     for number, index in lost:
         for node in nodes(cells[number].source)[index : index + 1]:
             text = ast.unparse(node)
@@ -224,6 +225,13 @@ def _run(
         return 0
     is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
     return max(0.0, float(value)) if is_number else None
+
+
+def _skipped_names(script: Script) -> Iterator[tuple[BaseException, str]]:
+    """Yield, in the form that `_cause` takes, why each name of a skipped cell is undefined."""
+    for name in {name for cell in script.cells if cell.role is Role.SKIPPED for name in statements.bound(cell.source)}:
+        why = f"`{name}` comes from a demonstration (tagged {SKIP_TAG}), which does not run before the tests"
+        yield assertions.FailedAssertion(f"{why}; define it in another cell"), f"{name} = None"
 
 
 def _sharing_data(script: Script, cells: Sequence[Cell], failed: set[int]) -> list[str]:

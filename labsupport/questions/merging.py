@@ -8,7 +8,8 @@ import re
 from collections.abc import Iterator, Sequence
 
 from labsupport import statements
-from labsupport.questions.names import nodes
+from labsupport.questions.links import imports_of
+from labsupport.questions.names import nodes, reads
 from labsupport.questions.question import check_cell_id
 from labsupport.questions.script import ANSWERS, Cell, Role, Script, Work
 
@@ -46,6 +47,8 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
     for cell, own in zip(script.cells, following[1:], strict=True):
         if cell.role is Role.IMPORTS:
             imports.append(cell)
+        elif cell.role is Role.SKIPPED:
+            cells.append(Cell("", Role.IMPORTS, imports_of(cell.source, _read_elsewhere(script, work))))
         elif cell.role not in ANSWERS:
             cells += [*imports, cell]
         latest = max((index for index, one in enumerate(own) if one.name and one.name == cell.name), default=-1)
@@ -59,6 +62,13 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
             elif index == latest and one.source and one.source != cell.source:
                 cells.append(_additions(one, cell, script, cells))
     return [*cells, *imports]
+
+
+def _read_elsewhere(script: Script, work: Sequence[Work]) -> set[str]:
+    """Return the names that the tests, or any cell that is not skipped, take from other cells."""
+    skipped = {cell.name for cell in script.cells if cell.role is Role.SKIPPED}
+    sources = [one.source for one in (*script.cells, *work) if one.name not in skipped]
+    return reads(script.tests).union(*map(reads, sources))
 
 
 def _past_missing(cells: Sequence[Cell], place: int, present: set[str]) -> int:
@@ -107,7 +117,7 @@ def _test_cell(one: Work) -> Work | None:
 
 def _recognized(cells: Sequence[Cell], history: Sequence[Work]) -> Iterator[Work]:
     texts = {one.source.strip() for one in history}
-    given = [index for index, cell in enumerate(cells) if cell.role is Role.GIVEN]
+    given = [index for index, cell in enumerate(cells) if cell.role in (Role.GIVEN, Role.SKIPPED)]
     edited = [index for index in given if cells[index].source.strip() not in texts]
     filled: set[int] = set()
     place = -1

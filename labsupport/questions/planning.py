@@ -9,14 +9,15 @@ from __future__ import annotations
 import ast
 import collections
 import hashlib
+import itertools
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from labsupport.checks.answer import Answer, ChildEnded
 from labsupport.checks.run import Decided, Run
 from labsupport.node.verdict import Outcome
-from labsupport.questions.events import CHANGED, STARTED
+from labsupport.questions.events import CHANGED, REACHED, STARTED
 from labsupport.questions.links import Link
 from labsupport.questions.names import DEFINITIONS, nodes
 from labsupport.questions.script import Cell, Role, Script
@@ -31,12 +32,14 @@ class Plan(NamedTuple):
 
     Attributes:
         has_passed: Whether the solution has passed exactly this script.
+        seconds: How long each given cell took in that trial, by ID.
     """
 
     script: Script
     notes: Sequence[str] = ()
     outputs: Collection[str] = ()
     has_passed: bool = False
+    seconds: Mapping[str, float] = {}
 
 
 _plans: dict[str, Plan] = {}
@@ -56,7 +59,8 @@ def planned(link: Link, files: Mapping[str, str], answer: Answer, run: Run) -> P
     whole = link.script._replace(servers=trial.servers)
     if not script:
         return Plan(whole, outputs=trial.outputs)
-    _plans[key] = Plan(script, list(trial.notes(script)), trial.outputs, has_passed=not trial.endless)
+    seconds = trial.seconds[json.dumps(script)]
+    _plans[key] = Plan(script, list(trial.notes(script)), trial.outputs, not trial.endless, seconds)
     return _plans[key]
 
 
@@ -88,6 +92,7 @@ class _Trial:
         self.endless = _endless.setdefault(lesson, set())
         self._tester = Tester(self._solution, run, self.endless)
         self._started: dict[str, list[str]] = {}  # For each script that has passed, the servers that its cells start.
+        self.seconds: dict[str, Mapping[str, float]] = {}  # For each such script, its `Plan.seconds`.
         self.outputs: set[str] = set()
         self.max_servers = MAX_SERVERS
         self.servers = link.script.servers  # These are the most servers that a trial has needed.
@@ -151,6 +156,7 @@ class _Trial:
         if score is not None:  # A number above the points is some other result.
             script = script._replace(full_score=score if score <= script.full_score else 0)
         self._started[json.dumps(script)] = started
+        self.seconds[json.dumps(script)] = _seconds(script, self._solution.children[-1].heard(REACHED))
         return script
 
     def _without_endless(self, cell: Cell) -> Cell:
@@ -180,6 +186,18 @@ class _Trial:
                 yield f"gives the solution only {script.full_score:g} points; an answer that reaches those earns all"
             else:
                 yield "gives no partial credit, because the solution scores 0 or too much, or the cell prints to stderr"
+
+
+def _seconds(script: Script, reached: Sequence[Mapping[str, Any]]) -> dict[str, float]:
+    """Return how long each given cell ran, given a child's reports of the statements that it reached."""
+    runs = [next(events) for _, events in itertools.groupby(reached, lambda event: event["cell"])]
+    pending = [cell for cell in script.cells if cell.role is Role.GIVEN]
+    found = {}
+    for event, following in itertools.pairwise(runs):
+        if cell := next((cell for cell in pending if cell.key(0) == event["key"]), None):
+            pending.remove(cell)
+            found[cell.name] = following["began"] - event["began"]
+    return found
 
 
 def _candidates(link: Link) -> Iterator[Script]:

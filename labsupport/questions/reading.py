@@ -264,7 +264,8 @@ class _Reader:
         above = []
         for number, cell in enumerate(self.code[:index]):
             source = sources[number] if number in roles else self.visible[number]
-            above.append(script.Cell(cell["id"], roles.get(number, Role.GIVEN), source, names=self.taken[number]))
+            role = roles.get(number, Role.SKIPPED if script.SKIP_TAG in _tags(cell) else Role.GIVEN)
+            above.append(script.Cell(cell["id"], role, source, names=self.taken[number]))
         found = links.link(sources[index], above, is_marked, own)
         return found._replace(script=found.script._replace(below=[cell["id"] for cell in self.code[index + 1 :]]))
 

@@ -8,11 +8,14 @@ import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+SKIP_TAG = "skip-execution"  # nbclient also skips a cell with this tag.
+
 
 class Role(str, enum.Enum):
     """Who wrote a cell, and why it runs."""
 
     GIVEN = "given"
+    SKIPPED = "skipped"  # This is a given cell with `SKIP_TAG`. It supplies only the imports that other cells need.
     TEST = "test"  # This is an earlier test cell. It may fail, so each of its statements is tried.
     IMPORTS = "imports"  # These are the imports of a solution, which another right answer may lack.
     ANSWER = "answer"

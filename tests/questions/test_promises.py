@@ -1,6 +1,7 @@
 """Where a question's mark differs from that of a plain run, the difference protects the tests or a right answer."""
 
 import json
+import math
 
 import pytest
 from testbook import testbook
@@ -265,7 +266,8 @@ SHARING = "import redis\nfrom labsupport import Redis\na, b = (redis.from_url(Re
         (["import random", solution("q = random.random()"), "assert q < 0.5"], "60.1 fails the solution with some"),
     ],
 )
-def test_release_notes_and_does_not_refuse_what_fails_from_top_to_bottom(tmp_path, capsys, lesson, note):
+def test_release_notes_and_does_not_refuse_what_fails_from_top_to_bottom(tmp_path, capsys, monkeypatch, lesson, note):
+    monkeypatch.setattr(questions, "SLOW_CELL_S", math.inf)  # On a busy machine, any cell can be slow.
     save(tmp_path / "solutions" / NAME, lesson)
     questions.outdated(tmp_path)
     notes = [line.strip() for line in capsys.readouterr().out.splitlines()[1:] if not line.endswith(")")]

@@ -1,0 +1,137 @@
+"""A given cell runs once for each test below it and no more often, or never if it is a tagged demonstration."""
+
+import collections
+import json
+import shutil
+
+import pytest
+
+from labsupport.environment import ROOT
+from labsupport.errors import LearnerError
+from labsupport.publish import questions
+from labsupport.questions.script import Work
+from tests.notebook_tests.learner import run
+from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, answered, code, hidden, labsupport, save, solution
+from tests.questions.marking import Quiz
+
+SKIP = "skip-execution"
+
+
+def logging(path, word):
+    return f"open({str(path)!r}, 'a').write('{word} ')"
+
+
+def counts(path):
+    return collections.Counter(path.read_text().split() if path.exists() else ())
+
+
+def test_release_runs_each_solution_and_each_starter_once(tmp_path):
+    log = tmp_path / "runs"
+    lesson = [
+        logging(log, "given"),
+        MAJORITY,
+        MAJORITY_TESTS,
+        solution("q = 3"),
+        f"assert q\n{hidden('assert q == 3')}",
+    ]
+    save(tmp_path / "solutions" / NAME, lesson)
+    questions.outdated(tmp_path)
+    assert counts(log) == {"given": 2 + 3}  # With hidden tests, the solution has two runs.
+
+
+GRADE = """
+import sys
+from labsupport.cli import main
+from labsupport.grading import grade
+
+grade.sandbox.weaknesses = lambda: ["The test needs the runs to write to its own file."]
+grade.confinement.usable_abi = lambda: 0
+sys.exit(main(sys.argv[1:]))
+"""
+
+
+def test_grade_plans_each_question_once_for_all_its_processes(tmp_path):
+    log = tmp_path / "runs"
+    lesson = [
+        solution(f"{logging(log, 'solution')}\nq = 3"),
+        "assert q",
+        f"assert q > 1\n{hidden('assert q != 86420')}",
+    ]
+    save(tmp_path / "own/solutions" / NAME, lesson)
+    labsupport("release", "--extra", tmp_path / "own")
+    log.unlink()
+    for number in range(6):
+        save(
+            tmp_path / f"class/l{number}" / NAME,
+            answered(tmp_path / "own/lessons" / NAME, {"60.1": f"q = {number + 2}"}),
+        )
+    options = ["--out", tmp_path / "out", "--extra", tmp_path / "own", "--jobs", 3, "--json"]
+    done = run(ROOT, "-c", GRADE, "grade", *map(str, [tmp_path / "class", *options]))
+    assert [one["lessons"][0]["points"] for one in json.loads(done.stdout)["learners"]] == [2] * 6, done.stderr
+    assert counts(log) == {"solution": 3}
+    assert not [path for path in tmp_path.glob("own/lessons/**/*") if path.is_file() and b"86420" in path.read_bytes()]
+
+
+@pytest.mark.parametrize("magic", ["", "%%time\n", "%%bash\n"])
+def test_a_tagged_demonstration_runs_in_no_check(tmp_path, forks, magic):
+    log = tmp_path / "runs"
+    body = f"echo demo >> {log}" if "bash" in magic else logging(log, "demo")
+    quiz = Quiz(
+        tmp_path, [code(magic + body, SKIP), MAJORITY, MAJORITY_TESTS, solution("q = 3"), "assert q == 3"], forks
+    )
+    cells = quiz.filled((["ONE = 1"], "def majority(n): return n // 2 + ONE", []), "q = 2")
+    assert [quiz.results(cells), quiz.check(cells, has_ids=True), quiz.check(cells, has_ids=False)] == [[1, 0]] * 3
+    assert not counts(log)
+
+
+@pytest.mark.parametrize(
+    ("added", "answer", "mark"),
+    [
+        ("", "def majority(n): return math.floor(n / 2) + 1", 1),
+        ("", "floor = math.floor\ndef majority(n): return floor(n / 2) + 1", 1),
+        ("\nimport operator\nONE = 1", "def majority(n): return operator.add(n // 2, ONE)", 1),
+        ("", "def majority(n): return n // 2 + STEP", 0),
+    ],
+)
+def test_an_answer_keeps_the_imports_and_its_own_helpers_in_a_demonstration(tmp_path, forks, added, answer, mark):
+    log = tmp_path / "runs"
+    demonstration = f"import math\nSTEP = 1\n{logging(log, 'demo')}"
+    quiz = Quiz(tmp_path, [code(demonstration, SKIP), MAJORITY, MAJORITY_TESTS], forks)
+    cells = quiz.filled(answer)
+    cells[1] = cells[1] | {"source": demonstration + added}
+    assert [quiz.grade(cells), quiz.check(cells, has_ids=True), quiz.check(cells, has_ids=False)] == [[mark]] * 3
+    assert not counts(log)
+    verdict = quiz._judged(quiz.questions[0], [Work(cell["id"], cell["source"]) for cell in cells[:3]], True)
+    assert ("`STEP` comes from a demonstration" in verdict.summary) == (not mark)
+
+
+def test_the_tag_exempts_neither_an_answer_nor_a_test(tmp_path, forks):
+    lesson = ["rows = []", code(solution("def add(): rows.append(1)"), SKIP), code("add()\nassert rows", SKIP)]
+    quiz = Quiz(tmp_path, [*lesson, solution("def size(): return len(rows)"), "assert size() == 1"], forks)
+    assert quiz.grade(quiz.filled("def add(): rows.append(2)", "def size(): return len(rows)")) == [1, 1]
+
+
+def test_release_explains_a_test_that_needs_a_demonstration(tmp_path):
+    save(tmp_path / "solutions" / NAME, [code("N = 4", SKIP), MAJORITY, "assert majority(N) == 3"])
+    with pytest.raises(LearnerError, match=f"`N` comes from a demonstration \\(tagged {SKIP}\\)"):
+        questions.outdated(tmp_path)
+
+
+def test_release_names_a_slow_cell_until_it_is_tagged(tmp_path, capsys):
+    log = tmp_path / "runs"
+    demonstration = f"import time\ntime.sleep({questions.SLOW_CELL_S})\n{logging(log, 'demo')}"
+    lesson = [MAJORITY, MAJORITY_TESTS, "assert majority(5) == 3"]
+    save(tmp_path / "solutions" / NAME, [demonstration, *lesson])
+    questions.outdated(tmp_path)
+    [line] = [line for line in capsys.readouterr().out.splitlines() if "import time" in line]
+    assert "for each learner" in line and line.endswith(SKIP)
+
+    log.unlink()
+    save(tmp_path / "solutions" / NAME, [code(demonstration, SKIP), *lesson])
+    assert SKIP not in labsupport("release", "--extra", tmp_path)
+    lessons = tmp_path / "lessons"
+    save(lessons / NAME, answered(lessons / NAME, {"60.1": MAJORITY}))
+    shutil.copy(ROOT / "lessons" / "test_exercises.py", lessons)
+    done = run(ROOT, "-m", "pytest", str(lessons), "--rootdir", str(lessons), "-k", "60.1 or 60.2")
+    assert "2 passed" in done.stdout, done.stdout + done.stderr
+    assert not counts(log)
