@@ -254,6 +254,7 @@ class Gradebook:
         """Return the whole class's marks for one assignment."""
         papers = {owner: self._whole(assignment, owner, own) for owner, own in folders.items() if own.submissions}
         _report_waivers(assignment.name, papers, self._warnings)
+        self._warnings += _other_tests(papers)
         kept = [owner for owner, own in folders.items() if own.is_kept]
         absent = [owner for owner in (*expected, *kept) if owner not in papers]
         if self._gives_zeros(assignment, papers, absent):
@@ -454,6 +455,8 @@ class Gradebook:
         for exercise, answer in _answers(part, one):
             verdict, review = self.verdicts.judged(one, answer, part.rules.seed_failures, part.rules.partial)
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
+            if answer.has_other_tests:
+                mark = dataclasses.replace(mark, has_other_tests=True)
             if isinstance(one, Carried):
                 verdict = dataclasses.replace(verdict, misconception=one.misconceptions.get(exercise.id, ""))
                 mark = dataclasses.replace(mark, verdict=verdict, carried=one.earned[exercise.id])
@@ -607,6 +610,20 @@ def _report_waivers(lesson: str, papers: dict[Owner, Paper], warnings: list[str]
     if 2 * len(waived) < len(papers):
         reason = Reason(Kind.OLD_NOTEBOOK, exercises=exercises, name=named(lesson))
         papers |= {key: dataclasses.replace(paper, review=(*paper.review, reason)) for key, paper in waived.items()}
+
+
+def _other_tests(papers: Mapping[Owner, Paper]) -> list[str]:
+    """Return a warning for each question that failed in notebooks whose tests differ from the instructor's."""
+    names = collections.defaultdict(list)
+    for owner, paper in papers.items():
+        for mark in paper.marks:
+            if mark.has_other_tests and mark.verdict.outcome is Outcome.FAIL and not (mark.change or paper.excused):
+                names[mark.exercise.id].append(owner.name)
+    return [
+        f"Question {question} failed for these learners, whose notebooks have other tests than yours. They have an "
+        f"earlier edition or edited the cell, and may have seen a pass: {'; '.join(sorted(own, key=sort_key))}."
+        for question, own in names.items()
+    ]
 
 
 def _best_case(paper: Paper) -> float:

@@ -62,6 +62,7 @@ class Mark:
         review: Why the instructor must review this mark although it has a verdict, or an empty string.
         is_waived: Whether the exercise does not count, because the learner's release lacked it.
         carried: The points that it earned in the results of an earlier release, which kept no test cases.
+        has_other_tests: Whether the learner's notebook has other tests for this question than the instructor's.
     """
 
     exercise: Exercise
@@ -73,6 +74,7 @@ class Mark:
     review: str = ""
     is_waived: bool = False
     carried: float = 0.0
+    has_other_tests: bool = False
 
     @property
     def is_by_hand(self) -> bool:

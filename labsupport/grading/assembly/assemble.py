@@ -21,7 +21,7 @@ from labsupport.grading.assembly.notebooks import Cell, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
-from labsupport.questions.question import SETUP_CELL, Question, call_in, checked
+from labsupport.questions.question import MAGIC, SETUP_CELL, Question, call_in, checked
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
 # each exercise cell or check cell that the notebook shares with the lesson.
@@ -57,6 +57,7 @@ class Assembled:
         too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
         is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
+        has_other_tests: Whether the notebook's test cell differs from the question's, which runs instead.
     """
 
     exercise: str
@@ -78,6 +79,7 @@ class Assembled:
     too_new: str = ""
     is_begun: bool = False
     is_written: bool = False
+    has_other_tests: bool = False
 
     @property
     def has_work(self) -> bool:
@@ -222,6 +224,7 @@ class Pristine:
                 saved_pass=(exercise.id, "pass") in saved,
                 takes=tuple(exercise.takes),
                 checked_file=submission.checked_file(exercise),
+                has_other_tests=self._has_other_tests(exercise, cells),
             )
             for exercise in checked(self.lesson)
         ]
@@ -229,6 +232,13 @@ class Pristine:
         if has_exercise_cell or any(one.parts or one.checked_file for one in answers):
             return answers
         return [dataclasses.replace(one, review=one.review or NO_EXERCISE_CELLS) for one in answers]
+
+    def _has_other_tests(self, exercise: Exercise, cells: Sequence[Cell]) -> bool:
+        if not isinstance(exercise, Question):
+            return False
+        given = self.checks[exercise.id]
+        found = [cell for cell in cells if cell.name == given.id or call_in(cell.source) == exercise.call]
+        return bool(found) and _tests_in(given) not in map(_tests_in, found)
 
     def is_starter(self, source: str) -> bool:
         """Return whether a Python file has only the unchanged code of the lesson's exercise cells."""
@@ -284,6 +294,11 @@ class Pristine:
             one.arguments and (one.arguments != exercise.takes or submission.may_import(exercise, one.position))
             for one in submission.checkpoints(exercise)
         )
+
+
+def _tests_in(cell: Cell) -> str:
+    """Return the code of a question's test cell, regardless of its comments and its layout."""
+    return statements.form(MAGIC.sub("", cell.source, count=1))
 
 
 def _unanswered(exercise: Exercise, name: str, copies: Sequence[Cell], submission: Submission) -> Assembled:
