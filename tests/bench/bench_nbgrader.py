@@ -5,7 +5,8 @@ grader releases it, and the same model-written answers go into both sets of rele
 same code in any answer. A time covers the commands that lead from the submitted files to a table of marks. labsupport
 uses its sandbox, and nbgrader gets one process per core.
 
-``bench nbgrader/marks`` only compares the marks of six submissions.
+``bench nbgrader/marks`` only compares the marks of six submissions. ``bench nbgrader/slow`` only grades a second
+notebook, whose ten questions stand below a given cell of two seconds, with and without the tag skip-execution.
 """
 
 from __future__ import annotations
@@ -20,6 +21,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+import nbformat
+
 from labsupport.errors import LabBug, LearnerError
 from tests.bench.peer_graders import autograde, run_peer
 from tests.given import ROOT
@@ -29,6 +32,10 @@ NEW_NAMES = {"problem1.ipynb": "50_problem1.ipynb", "problem2.ipynb": "51_proble
 LEARNERS = 100
 QUICK_LEARNERS = 12
 SPEEDUP = 10
+SLOW_QUESTIONS = 10
+SLOW_LEARNERS = 12
+SLOW_CELL = "import time\n\ntime.sleep(2)"
+SLOW_NAME = "60_slow.ipynb"
 
 
 class Work(NamedTuple):
@@ -62,8 +69,17 @@ class Graded(NamedTuple):
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield both graders' marks for each kind of submission, and then their rates for a class."""
-    if part not in ("", "marks"):
-        raise LearnerError(f"The benchmark nbgrader has no part {part}.", do="run nbgrader or nbgrader/marks")
+    if part not in ("", "marks", "slow"):
+        do = "run nbgrader, nbgrader/marks or nbgrader/slow"
+        raise LearnerError(f"The benchmark nbgrader has no part {part}.", do=do)
+    if part != "slow":
+        yield from _quickstart_rows(quick, part)
+    if part == "slow" or not (part or quick):
+        yield from _slow_rows(tags=[])
+        yield from _slow_rows(tags=["skip-execution"])
+
+
+def _quickstart_rows(quick: bool, part: str) -> Iterator[dict]:
     with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as name:
         folder = Path(name)
         _release(folder)
@@ -83,6 +99,57 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
         # In a small class, the time to start dominates.
         goal = (None, None) if quick else (f"at least {SPEEDUP} times the baseline", rates[0] >= SPEEDUP * rates[1])
         yield _row(f"a class of {size}, two notebooks each", *rates, "learners/min", *goal)
+
+
+def _slow_rows(tags: list[str]) -> Iterator[dict]:
+    """Yield the times for the notebook with a slow cell. Every third learner has one wrong answer."""
+    label = f"a slow cell{', tagged' if tags else ''}"
+    with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as name:
+        folder = Path(name)
+        ours = folder / "ours"
+        theirs = folder / "theirs"
+        for source in (ours / "solutions", theirs / "source" / ASSIGNMENT):
+            source.mkdir(parents=True)
+            nbformat.write(_slow_notebook(tags), source / SLOW_NAME)
+        (theirs / "nbgrader_config.py").write_text("c = get_config()\nc.CourseDirectory.course_id = 'c'\n")
+        run_peer(theirs, "nbgrader", "generate_assignment", ASSIGNMENT, "--create")
+        started = time.monotonic()
+        _labsupport("release", "--extra", ours)
+        yield {"case": f"{label}: release", "value": time.monotonic() - started, "unit": "s"}
+
+        deserved = {}
+        for number in range(SLOW_LEARNERS):
+            learner = f"learner{number:03}"
+            wrong = None if number % 3 else number % SLOW_QUESTIONS
+            deserved[learner] = SLOW_QUESTIONS - (wrong is not None)
+            _answer_slow(ours / "lessons", folder / "submitted" / learner, learner, wrong)
+            _answer_slow(theirs / "release" / ASSIGNMENT, theirs / "submitted" / learner / ASSIGNMENT, learner, wrong)
+        our, their = _timed(folder, status=0)
+    are_right = our.marks == their.marks == deserved
+    case = f"{label}: grading {SLOW_LEARNERS} learners"
+    yield _row(case, our.elapsed_s, their.elapsed_s, "s", "both give the deserved marks", are_right)
+
+
+def _slow_notebook(tags: list[str]) -> nbformat.NotebookNode:
+    def cell(source: str, **fields: object) -> nbformat.NotebookNode:
+        defaults = {"schema_version": 3, "grade": False, "solution": False, "locked": False}
+        return nbformat.v4.new_code_cell(source, metadata={"nbgrader": defaults | fields})
+
+    cells = [nbformat.v4.new_code_cell(SLOW_CELL, metadata={"tags": tags})]
+    for n in range(SLOW_QUESTIONS):
+        solution = f"def plus_{n}(x):\n    ### BEGIN SOLUTION\n    return x + {n}\n    ### END SOLUTION"
+        cells.append(cell(solution, grade_id=f"answer-{n}", solution=True))
+        cells.append(cell(f"assert plus_{n}(5) == {5 + n}", grade_id=f"test-{n}", grade=True, points=1))
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    return nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel})
+
+
+def _answer_slow(released: Path, folder: Path, learner: str, wrong: int | None) -> None:
+    notebook = nbformat.read(released / SLOW_NAME, 4)
+    for n, cell in enumerate(cell for cell in notebook.cells if cell.source.startswith("def plus_")):
+        cell.source = f"def plus_{n}({learner}):\n    return {learner} + {n + (n == wrong)}"
+    folder.mkdir(parents=True)
+    nbformat.write(notebook, folder / SLOW_NAME)
 
 
 def _row(case: str, ours: float, theirs: float, unit: str, goal: str | None, holds: bool | None) -> dict:
@@ -118,11 +185,16 @@ def _grade(folder: Path, learners: dict[str, str]) -> tuple[Graded, Graded]:
             _submit(ours / "lessons" / new, submitted / learner, learner, KINDS[kind])
             released = theirs / "release" / ASSIGNMENT / old
             _submit(released, theirs / "submitted" / learner / ASSIGNMENT, learner, KINDS[kind])
+    return _timed(folder, status=1)
 
+
+def _timed(folder: Path, status: int) -> tuple[Graded, Graded]:
+    """Grade the submitted files with labsupport, which exits with `status`, and then with nbgrader."""
+    options = ("--out", folder / "results", "--extra", folder / "ours", "--json")
     started = time.monotonic()
-    report = _labsupport("grade", submitted, "--out", results, "--extra", ours, "--json", status=1)
+    report = _labsupport("grade", folder / "submitted", *options, status=status)
     between = time.monotonic()
-    their_marks = autograde(theirs, ASSIGNMENT)
+    their_marks = autograde(folder / "theirs", ASSIGNMENT)
     ended = time.monotonic()
     return Graded(_marks_in(report), between - started), Graded(their_marks, ended - between)
 
