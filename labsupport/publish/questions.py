@@ -240,8 +240,9 @@ class _Trial:
         for cell in self._cells:
             if min(times := self._seconds.get(cell["id"], [0.0])) >= SLOW_CELL_S:
                 yield (
-                    f"{conversion.describe(cell)} takes {min(times):.0f} s before each test below it, or {sum(times):.0f} s "
-                    f"for each learner that you grade; if no answer or test needs it, give it the tag {SKIP_TAG}"
+                    f"{conversion.describe(cell)} takes {min(times):.0f} s before each test below it, or "
+                    f"{sum(times):.0f} s for each learner that you grade; if no answer or test needs it, give it the "
+                    f"tag {SKIP_TAG}"
                 )
 
     def _plan(self, one: Question, link: Link, files: Mapping[str, str]) -> planning.Plan:

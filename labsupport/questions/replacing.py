@@ -56,7 +56,7 @@ class _Uses:
 
 
 def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, str]) -> list[Cell]:
-    """Return the cells with the `solutions` in the places of the answers that the question's answer and tests do not use.
+    """Return the cells with the `solutions` in the places of the answers that this one and its tests do not use.
 
     The learner's helpers and imports in such a cell still run if they are used.
     """

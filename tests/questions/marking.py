@@ -75,7 +75,7 @@ class Quiz:
                 tried.append((verdict.credit, graded.is_spoiled))
             credit = max((credit for credit, _ in tried), default=0)
             is_spoiled = credit < 1 and any(is_spoiled for _, is_spoiled in tried)
-            results.append("queue" if is_spoiled else round(question.points * credit, 6))
+            results.append("queue" if is_spoiled else question.points * credit)
         return results
 
     def plan(self, question):

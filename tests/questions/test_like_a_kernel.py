@@ -202,5 +202,8 @@ def test_the_marks_are_those_of_a_real_kernel(seed, kernel, forks, tmp_path):
     quiz = Quiz(tmp_path, lesson, forks)
     cells = quiz.filled(*answers)
     expected = marks_in(kernel, cells, tmp_path / "kernel")
-    assert quiz.grade(cells) == expected, answers
+    results = quiz.results(cells)
+    assert [0 if one == "queue" else one for one in results] == expected, answers
+    # Only this answer leaves data that fails the right answer to a later question.
+    assert results.count("queue") == ("leases" in repr(answers) and "setdefault" in repr(answers)), answers
     assert quiz.check(cells, has_ids=bool(seed % 2)) == expected, answers

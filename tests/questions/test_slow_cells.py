@@ -39,36 +39,48 @@ def test_release_runs_each_solution_and_each_starter_once(tmp_path):
     assert counts(log) == {"given": 2 + 3}  # With hidden tests, the solution has two runs.
 
 
+# A grading process that notes each question which it plans.
+WORKER = """
+import sys
+from labsupport.grading.execution import worker
+from labsupport.questions import planning
+
+def choose(trial, choose=planning._Trial.choose):
+    with open(sys.argv[1], "a") as log:
+        log.write("plan ")
+    return choose(trial)
+
+planning._Trial.choose = choose
+worker.main()
+"""
 GRADE = """
 import sys
 from labsupport.cli import main
-from labsupport.grading import grade
+from labsupport.grading.execution import pool
 
-grade.sandbox.weaknesses = lambda: ["The test needs the runs to write to its own file."]
-grade.confinement.usable_abi = lambda: 0
-sys.exit(main(sys.argv[1:]))
+pool.garbage.paused_command = lambda module: [sys.executable, "-c", *sys.argv[1:3]]
+sys.exit(main(sys.argv[3:]))
 """
 
 
 def test_grade_plans_each_question_once_for_all_its_processes(tmp_path):
     log = tmp_path / "runs"
     lesson = [
-        solution(f"{logging(log, 'solution')}\nq = 3"),
+        solution("q = 3"),
         "assert q",
         f"assert q > 1\n{hidden('assert q != 86420')}",
     ]
     save(tmp_path / "own/solutions" / NAME, lesson)
     labsupport("release", "--extra", tmp_path / "own")
-    log.unlink()
     for number in range(6):
         save(
             tmp_path / f"class/l{number}" / NAME,
             answered(tmp_path / "own/lessons" / NAME, {"60.1": f"q = {number + 2}"}),
         )
     options = ["--out", tmp_path / "out", "--extra", tmp_path / "own", "--jobs", 3, "--json"]
-    done = run(ROOT, "-c", GRADE, "grade", *map(str, [tmp_path / "class", *options]))
+    done = run(ROOT, "-c", GRADE, WORKER, str(log), "grade", *map(str, [tmp_path / "class", *options]))
     assert [one["lessons"][0]["points"] for one in json.loads(done.stdout)["learners"]] == [2] * 6, done.stderr
-    assert counts(log) == {"solution": 3}
+    assert counts(log) == {"plan": 3}
     assert not [path for path in tmp_path.glob("own/lessons/**/*") if path.is_file() and b"86420" in path.read_bytes()]
 
 
