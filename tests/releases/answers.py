@@ -11,7 +11,18 @@ from labsupport.lessons import catalogue
 from tests.releases.stored import FOLDER, files_of
 
 # test_6e69fdb.py grades the first release whole.
-NEWEST_FIRST = ("b34085e9", "e0ac5953", "6d70f25b", "26eb0237", "57ba8c3f", "308d9e2d", "090d672", "aa70063", "998f4f2")
+NEWEST_FIRST = (
+    "199ea30b",
+    "b34085e9",
+    "e0ac5953",
+    "6d70f25b",
+    "26eb0237",
+    "57ba8c3f",
+    "308d9e2d",
+    "090d672",
+    "aa70063",
+    "998f4f2",
+)
 
 
 def distinct_answers() -> Iterator[tuple[str, str]]:

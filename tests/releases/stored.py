@@ -4,6 +4,7 @@ This folder holds each release's files under its commit, so the tests need no Gi
 To add a release:
 
 1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, tour/, and idl/ if that has changed.
+   Leave out a notebook that an earlier archive holds byte for byte, and map its name to that release in unchanged.json.
    If the format of a working folder has changed, add working_folder/, with answers but without its images and wheel.
 2. Beside it, add points.json (the points of each exercise), misconceptions.json (their IDs) and case_titles.json (the
    titles that `replay` accepts). Leave out whatever an earlier release already stores, except for the points.
@@ -23,7 +24,9 @@ To add a release:
 from __future__ import annotations
 
 import functools
+import json
 import pathlib
+import shutil
 import tarfile
 
 from labsupport.processes import orphans
@@ -42,12 +45,22 @@ def files_of(release: str) -> pathlib.Path:
                 path = folder / member.name
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(content.read())
+    for name, earlier in _unchanged(release).items():
+        (folder / name).parent.mkdir(exist_ok=True)
+        shutil.copyfile(files_of(earlier) / name, folder / name)
     return folder
+
+
+def _unchanged(release: str) -> dict[str, str]:
+    """Return the notebooks that a release's archive leaves out, each with the earlier release that holds it."""
+    path = FOLDER / release / "unchanged.json"
+    return json.loads(path.read_bytes()) if path.exists() else {}
 
 
 @functools.cache
 def notebook_of(release: str, lesson: str) -> bytes:
     """Return one solved notebook. This writes no file and starts no process, so a stored answer can call it."""
+    release = next((earlier for name, earlier in _unchanged(release).items() if name.startswith(f"{lesson}_")), release)
     with tarfile.open(FOLDER / release / ARCHIVE, "r|xz") as archive:
         return archive.extractfile(next(member for member in archive if member.name.startswith(f"{lesson}_"))).read()
 

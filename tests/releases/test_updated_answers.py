@@ -18,7 +18,7 @@ from tests.lessons.rerun import opened_lesson
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import files_of, label_of, name_of, release_of, solved_notebooks, tour_of
 
-RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "b34085e9")
+RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "b34085e9", "199ea30b")
 SOLVED = [path for release in RELEASES for path in solved_notebooks(release)]
 every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=label_of)
 
@@ -99,7 +99,7 @@ def test_an_added_cell_gets_a_renamed_server_and_not_a_second_one(version, tmp_p
     assert [text for text in restored if "etcd = " in text] == [f"{merge.RESTORED_COMMENT}\netcd = etcd_cluster"]
 
 
-@pytest.mark.parametrize("solved", [*tour_of("6d70f25b"), *tour_of("e0ac5953"), *tour_of("b34085e9")], ids=label_of)
+@pytest.mark.parametrize("solved", [path for release in RELEASES for path in tour_of(release)], ids=label_of)
 def test_the_tour_is_recognized_without_a_record_and_gets_the_new_cells_around_its_answer(solved, tmp_path):
     name = f"lessons/{name_of(solved)}"
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
