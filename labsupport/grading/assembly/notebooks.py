@@ -77,6 +77,7 @@ class Cell:
         source: Its code. This is empty if the cell is skipped.
         skipped: Why the grader does not run it, such as "is a Markdown cell", or an empty string.
         saved_verdicts: The exercise ID and the outcome of each verdict in its saved output.
+        kind, attachments: For `Document.prose`, its nbformat type, and the name and Base64 data of each attachment.
     """
 
     id: str
@@ -85,6 +86,8 @@ class Cell:
     source: str
     skipped: str = ""
     saved_verdicts: tuple[tuple[str, str], ...] = ()
+    kind: str = "code"
+    attachments: tuple[tuple[str, str], ...] = ()
 
     @property
     def name(self) -> str:
@@ -168,7 +171,7 @@ def parse(data: bytes) -> Document:
     markdown = [cell for cell in map(_dictionary, cells) if cell.get("cell_type") == "markdown"]
     texts = tuple((_text(cell.get("id")), _lines(cell.get("source"))) for cell in markdown)
     prose = tuple(
-        Cell(_text(cell.get("id")), "", _tags(cell), _lines(cell.get("source")))
+        _prose_cell(cell)
         for cell in map(_dictionary, cells)
         if cell.get("cell_type") in ("markdown", "raw") or WRITTEN_ANSWER in _tags(cell)
     )
@@ -251,6 +254,15 @@ def _cell(raw: Any) -> Cell | None:
     if kind in ("markdown", "raw") and (EXERCISE_CELL.fullmatch(grade_id or cell_id) or "exercise" in tags):
         return Cell(cell_id, grade_id, tags, "", skipped=f"is a {'Markdown' if kind == 'markdown' else 'raw'} cell")
     return None
+
+
+def _prose_cell(raw: dict[str, Any]) -> Cell:
+    attachments = tuple(
+        (_text(name), _lines(next(iter(_dictionary(by_type).values()), "")))
+        for name, by_type in _dictionary(raw.get("attachments")).items()
+    )
+    source = _lines(raw.get("source"))
+    return Cell(_text(raw.get("id")), "", _tags(raw), source, kind=_text(raw.get("cell_type")), attachments=attachments)
 
 
 def _tags(raw: dict[str, Any]) -> frozenset[str]:

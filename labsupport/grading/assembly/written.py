@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell
+from labsupport.grading.assembly.written_cells import WrittenCell, written_cells
 from labsupport.node.verdict import Outcome
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
 from labsupport.publish.navigation import NEXT_CELL
@@ -19,11 +21,15 @@ NO_CELL = "its cell is missing; if the notebook predates this question, the mark
 
 
 class WrittenAnswer(NamedTuple):
-    """The ID of a question's cell, the question, and the learner's text, which is empty if none was found."""
+    """The ID of a question's cell, the question, and the learner's text, which is empty if none was found.
+
+    `cells` has the same answer as the review shows it.
+    """
 
     cell: str
     question: str
     text: str
+    cells: tuple[WrittenCell, ...] = ()
 
 
 def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[WrittenAnswer, ...]:
@@ -31,7 +37,7 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
 
     An answer is the text in the question's cell, and in any cells that the learner added below it or in its place.
     """
-    texts: dict[int, list[str]] = {index: [] for index, cell in enumerate(given) if WRITTEN_ANSWER in cell.tags}
+    texts: dict[int, list[Cell]] = {index: [] for index, cell in enumerate(given) if WRITTEN_ANSWER in cell.tags}
     if not texts:
         return ()
     by_id = {cell.id: index for index, cell in enumerate(given)}
@@ -49,8 +55,8 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
             position += 1
         if position in texts and cell.source != given[position].source:
             own = cell.source.removeprefix(_prompt(given[position]))
-            texts[position].append(own.replace(TEXT_STUB, "").strip())
-    return tuple(WrittenAnswer(given[index].id, _question(given, index), _joined(own)) for index, own in texts.items())
+            texts[position].append(dataclasses.replace(cell, source=own.replace(TEXT_STUB, "").strip()))
+    return tuple(_answer(given[index].id, _question(given, index), own) for index, own in texts.items())
 
 
 def to_mark(pristine: Pristine, submitted: Sequence[Cell]) -> Iterator[Assembled]:
@@ -78,6 +84,11 @@ def _question(given: Sequence[Cell], index: int) -> str:
     """Return the text before the answer in its cell, or else the last paragraph of the text cell above."""
     above = given[index - 1].source if index else ""
     return _prompt(given[index]).strip() or above.strip().rpartition("\n\n")[2]
+
+
+def _answer(cell: str, question: str, own: Sequence[Cell]) -> WrittenAnswer:
+    text = _joined([one.source for one in own])
+    return WrittenAnswer(cell, question, text, tuple(written_cells(own, MAX_LENGTH, CUT)))
 
 
 def _joined(texts: Sequence[str]) -> str:

@@ -40,6 +40,7 @@ from labsupport.grading.assembly import (
 from labsupport.grading.assembly.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
 from labsupport.grading.assembly.written import to_mark, written_answers
+from labsupport.grading.assembly.written_cells import Shrinker
 from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.archives import SKIPPED, Archive
 from labsupport.grading.intake.contents import FileContents, FileRequest, ParsedNotebook, Refusal
@@ -141,6 +142,7 @@ class Reader:
         self._archive_state: tuple[int, ...] = ()
         self._archive_file = contextlib.ExitStack()
         self._cached_characters = 0
+        self._shrinker = Shrinker()
 
     def read(self, request: FileRequest, file: IO[bytes]) -> FileContents:
         """Parse the submitted file that `request` describes, and return its contents. `file` is already open."""
@@ -160,6 +162,7 @@ class Reader:
                 return FileContents(members=tuple(self._opened(file).sizes))
             return FileContents()
         found = _Found()
+        self._shrinker = Shrinker()
 
         def data_of() -> bytes:
             data = self._data(file, request.member)
@@ -265,9 +268,8 @@ class Reader:
         self._bound_caches(sum(len(cell.source) for cell in document.cells))
         return self._answers(name, data, document, *_lesson_of(name, document.cells, self._lessons))
 
-    @staticmethod
     def _answers(
-        name: str, data: bytes, document: notebooks.Document, pristine: Pristine, cells: Sequence[Cell]
+        self, name: str, data: bytes, document: notebooks.Document, pristine: Pristine, cells: Sequence[Cell]
     ) -> list[ParsedNotebook]:
         """Return a notebook with its answers, followed by any project file that it writes with ``%%writefile``."""
         answers = [editions.with_waiver(answer, pristine, cells, document.texts) for answer in pristine.assemble(cells)]
@@ -276,7 +278,9 @@ class Reader:
         by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document.prose))}
         answers = [by_id[one.id] for one in pristine.lesson.exercises]
         notebook = _parsed(name, data, pristine, answers, document.warnings)
-        notebook = dataclasses.replace(notebook, written_answers=written_answers(pristine.prose, document.prose))
+        prose = written_answers(pristine.prose, document.prose)
+        prose = tuple(one._replace(cells=self._shrinker.shrink(one.cells)) for one in prose)
+        notebook = dataclasses.replace(notebook, written_answers=prose)
         written = answer_files.written(cell.source for cell in cells)
         if any(answer.checked_file for answer in answers):
             notebook = dataclasses.replace(notebook, written=written)

@@ -18,7 +18,7 @@ from labsupport.grading.reasons import Kind, Reader, kind_of, worded
 from labsupport.grading.reports import pages
 from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Export, Mark
-from labsupport.grading.review import forms, groups, items, listings
+from labsupport.grading.review import forms, groups, items, listings, prose
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
@@ -184,6 +184,8 @@ def _environment() -> jinja2.Environment:
         "stops_early": stops_early,
         "cells": listings.cells,
         "numbered": listings.numbered,
+        "written": prose.answer,
+        "markdown": prose.markdown,
     }
     environment.filters = {**environment.filters, **own}
     environment.globals = {**environment.globals, "link": items.link, "task": listings.task}

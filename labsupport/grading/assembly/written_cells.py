@@ -1,0 +1,104 @@
+"""Keep the cells of a written answer for the review, with small copies of the pictures that the learner pasted.
+
+Pictures are decoded only here, in the sandbox. The journal and the browser get pixels that were encoded again.
+"""
+
+from __future__ import annotations
+
+import base64
+import io
+import re
+import urllib.parse
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from labsupport.grading.assembly.notebooks import Cell
+
+ATTACHMENT = "attachment:"
+# Colab puts a pasted picture into the text, where it would use up the answer's length.
+INLINE_PICTURE = re.compile(r"(?<=\]\()data:image/[\w+.-]+;base64,([A-Za-z0-9+/=]+)(?=\))")
+FORMATS = ("PNG", "JPEG", "GIF", "WEBP", "BMP")  # SVG is left out, because it can hold a script.
+MAX_PIXELS = 40_000_000
+MAX_SIZE = (1600, 4000)
+# These limits apply to one submitted file. They keep it well within the reader's time and the size of its reply.
+MAX_PICTURES = 40
+MAX_CHARACTERS = 6_000_000
+
+
+class Picture(NamedTuple):
+    """A picture's name in its cell, and its data in Base64, which is empty if the picture cannot be shown."""
+
+    name: str
+    data: str
+
+
+class WrittenCell(NamedTuple):
+    """One cell of a written answer: its nbformat type, the learner's text, and the pictures that the text names."""
+
+    kind: str
+    text: str
+    pictures: tuple[Picture, ...] = ()
+
+
+def written_cells(cells: Iterable[Cell], max_length: int, cut: str) -> Iterator[WrittenCell]:
+    """Yield the cells that have text. After `max_length` characters, end with the text `cut`."""
+    for cell in (one for one in cells if one.source):
+        text, attached = _with_attachments(cell) if cell.kind == "markdown" else (cell.source, {})
+        shown = urllib.parse.unquote(text[:max_length])
+        named = [name for name in attached if ATTACHMENT + urllib.parse.unquote(name) in shown]
+        pictures = tuple(Picture(name, attached[name]) for name in named[:MAX_PICTURES])
+        yield WrittenCell(cell.kind, text[:max_length], pictures)
+        max_length -= len(text)
+        if max_length < 0:
+            yield WrittenCell("raw", cut.strip())
+            return
+
+
+def _with_attachments(cell: Cell) -> tuple[str, dict[str, str]]:
+    """Return a Markdown cell's text and its attachments, to which the pictures inside the text have been moved."""
+    attached = dict(cell.attachments)
+
+    def attach(match: re.Match[str]) -> str:
+        name = f"pasted-{match.start()}"
+        attached[name] = match[1]
+        return ATTACHMENT + name
+
+    return INLINE_PICTURE.sub(attach, cell.source), attached
+
+
+class Shrinker:
+    """Replaces the pictures of one submitted file with copies in WebP, as far as the limits allow."""
+
+    def __init__(self) -> None:
+        self._pictures_left = MAX_PICTURES
+        self._characters_left = MAX_CHARACTERS
+
+    def shrink(self, cells: Iterable[WrittenCell]) -> tuple[WrittenCell, ...]:
+        """Return the cells with small pictures."""
+        return tuple(cell._replace(pictures=tuple(map(self._picture, cell.pictures))) for cell in cells)
+
+    def _picture(self, picture: Picture) -> Picture:
+        self._pictures_left -= 1
+        data = _as_webp(picture.data) if self._pictures_left >= 0 else ""
+        if len(data) > self._characters_left:
+            data = ""
+        self._characters_left -= len(data)
+        return Picture(picture.name, data)
+
+
+def _as_webp(data: str) -> str:
+    """Return a picture that fits `MAX_SIZE`, or an empty string if it is damaged, too large or of another format."""
+    from PIL import Image, ImageOps  # Few submissions have a picture.
+
+    try:
+        with Image.open(io.BytesIO(base64.b64decode(data)), formats=FORMATS) as image:
+            image.draft(None, (MAX_SIZE[0], MAX_SIZE[0]))  # A photograph is then decoded at a fraction of its size.
+            if image.width * image.height > MAX_PIXELS:
+                return ""
+            upright = ImageOps.exif_transpose(image).convert("RGBA")
+        upright.thumbnail(MAX_SIZE)
+        encoded = io.BytesIO()
+        upright.save(encoded, "WEBP", method=2)
+    except Exception:  # Pillow raises many kinds of error, and none of them may cost the learner the notebook.
+        return ""
+    return base64.b64encode(encoded.getvalue()).decode()
