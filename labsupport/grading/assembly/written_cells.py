@@ -6,6 +6,7 @@ Pictures are decoded only here, in the sandbox. The journal and the browser get 
 from __future__ import annotations
 
 import base64
+import contextlib
 import io
 import re
 import urllib.parse
@@ -18,10 +19,12 @@ ATTACHMENT = "attachment:"
 # Colab puts a pasted picture into the text, where it would use up the answer's length.
 INLINE_PICTURE = re.compile(r"(?<=\]\()data:image/[\w+.-]+;base64,([A-Za-z0-9+/=]+)(?=\))")
 FORMATS = ("PNG", "JPEG", "GIF", "WEBP", "BMP")  # SVG is left out, because it can hold a script.
-MAX_PIXELS = 40_000_000
+MAX_PIXELS = 25_000_000  # A larger picture could exceed the sandbox's memory.
+DRAFT_SIZE = (1200, 1200)  # A photograph is decoded at the smallest fraction of its size that covers this.
 MAX_SIZE = (1600, 4000)
 # These limits apply to one submitted file. They keep it well within the reader's time and the size of its reply.
 MAX_PICTURES = 40
+MAX_TOTAL_PIXELS = 150_000_000
 MAX_CHARACTERS = 6_000_000
 
 
@@ -71,6 +74,7 @@ class Shrinker:
 
     def __init__(self) -> None:
         self._pictures_left = MAX_PICTURES
+        self._pixels_left = MAX_TOTAL_PIXELS
         self._characters_left = MAX_CHARACTERS
 
     def shrink(self, cells: Iterable[WrittenCell]) -> tuple[WrittenCell, ...]:
@@ -79,26 +83,28 @@ class Shrinker:
 
     def _picture(self, picture: Picture) -> Picture:
         self._pictures_left -= 1
-        data = _as_webp(picture.data) if self._pictures_left >= 0 else ""
+        data = ""
+        # Pillow raises many kinds of error, and none of them may cost the learner the notebook.
+        with contextlib.suppress(Exception):
+            data = self._as_webp(picture.data) if self._pictures_left >= 0 else ""
         if len(data) > self._characters_left:
             data = ""
         self._characters_left -= len(data)
         return Picture(picture.name, data)
 
+    def _as_webp(self, data: str) -> str:
+        """Return a picture that fits `MAX_SIZE`, or an empty string if it is too large to decode."""
+        from PIL import Image, ImageOps  # Few submissions have a picture.
 
-def _as_webp(data: str) -> str:
-    """Return a picture that fits `MAX_SIZE`, or an empty string if it is damaged, too large or of another format."""
-    from PIL import Image, ImageOps  # Few submissions have a picture.
-
-    try:
-        with Image.open(io.BytesIO(base64.b64decode(data)), formats=FORMATS) as image:
-            image.draft(None, (MAX_SIZE[0], MAX_SIZE[0]))  # A photograph is then decoded at a fraction of its size.
-            if image.width * image.height > MAX_PIXELS:
-                return ""
-            upright = ImageOps.exif_transpose(image).convert("RGBA")
-        upright.thumbnail(MAX_SIZE)
+        image: Image.Image = Image.open(io.BytesIO(base64.b64decode(data)), formats=FORMATS)
+        image.draft(None, DRAFT_SIZE)
+        pixels = image.width * image.height
+        if pixels > min(MAX_PIXELS, self._pixels_left):
+            return ""
+        self._pixels_left -= pixels
+        ImageOps.exif_transpose(image, in_place=True)
+        image = image.convert("RGBA")
+        image.thumbnail(MAX_SIZE)
         encoded = io.BytesIO()
-        upright.save(encoded, "WEBP", method=2)
-    except Exception:  # Pillow raises many kinds of error, and none of them may cost the learner the notebook.
-        return ""
-    return base64.b64encode(encoded.getvalue()).decode()
+        image.save(encoded, "WEBP", method=2)
+        return base64.b64encode(encoded.getvalue()).decode()

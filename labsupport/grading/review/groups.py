@@ -141,8 +141,8 @@ def _earned(answer: Answer) -> int:
 
 def _mistake(answer: Answer) -> tuple[str, str, str]:
     # Different pictures are often pasted under the same name, so the same text does not make such answers identical.
-    has_picture = answer.mark.is_by_hand and any(cell.pictures for cell in answer.item.written_cells(answer.mark))
-    if has_picture or (answer.mark.is_by_hand and not answer.mark.code):
+    has_picture = "![" in answer.mark.code or "<img" in answer.mark.code
+    if answer.mark.is_by_hand and (has_picture or not answer.mark.code):
         return answer.mark.verdict.summary, answer.item.owner.name, ""
     return answer.mark.verdict.summary, answer.mark.verdict.got, answer.mark.code
 

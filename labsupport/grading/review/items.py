@@ -7,6 +7,7 @@ import urllib.parse
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.assembly.written_cells import WrittenCell
 from labsupport.grading.collect import Notebook
 from labsupport.grading.intake.changes_table import Cells, Key
@@ -120,8 +121,8 @@ class Item:
         """Return the cells of the written answer that a mark is for."""
         cell = mark.exercise.cell if isinstance(mark.exercise, Question) else ""
         answers = (one for notebook, _ in self._counted(mark.exercise.id) for one in notebook.written_answers)
-        found = (one.cells for one in answers if (one.cell, one.text) == (cell, mark.code))
-        return next(found, (WrittenCell("raw", mark.code),))
+        found = (_cells(one) for one in answers if (one.cell, one.text) == (cell, mark.code))
+        return next(found, (WrittenCell("markdown", mark.code),))
 
     def written_answers(self) -> list[tuple[str, dict[tuple[WrittenCell, ...], HandIn]]]:
         """Return each question in prose, with the learner's different answers and the first file that has each.
@@ -134,7 +135,7 @@ class Item:
             for answer in notebook.written_answers:
                 _, files = questions.setdefault((notebook.lesson, answer.cell), (answer.question, {}))
                 if answer.text:
-                    files.setdefault(answer.cells, notebook.hand_in)
+                    files.setdefault(_cells(answer), notebook.hand_in)
         for mark in self.paper.marks if self.paper else ():
             if isinstance(mark.exercise, Question):
                 key = (mark.exercise.id.partition(".")[0], mark.exercise.cell)
@@ -177,6 +178,11 @@ class Item:
         is_identified = not any(file.doubt for file in self.files)
         column = list(self._desk.assignments).index(self.assignment.name)
         return is_identified, not self.files, column, self._desk.ranks[self.owner.name]
+
+
+def _cells(answer: WrittenAnswer) -> tuple[WrittenCell, ...]:
+    """Return an answer's cells. A text that was found outside them counts as one Markdown cell."""
+    return answer.cells or (WrittenCell("markdown", answer.text),)
 
 
 def _submitter(file: HandIn) -> str:

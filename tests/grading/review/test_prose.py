@@ -163,7 +163,9 @@ def test_a_picture_that_cannot_be_shown_is_named(attachments):
     assert not shown.pictures and "The picture image.png cannot be shown" in shown.rendered
 
 
-@pytest.mark.parametrize(("limit", "value", "left"), [("PICTURES", 2, 2), ("CHARACTERS", 1, 0), ("PIXELS", 799, 0)])
+@pytest.mark.parametrize(
+    ("limit", "value", "left"), [("PICTURES", 2, 2), ("CHARACTERS", 1, 0), ("PIXELS", 799, 0), ("TOTAL_PIXELS", 800, 1)]
+)
 def test_a_picture_beyond_a_limit_is_named(limit, value, left, monkeypatch):
     monkeypatch.setattr(written_cells, f"MAX_{limit}", value)
     shown = Shown(*(pasted(picture()) for _ in range(3)))
