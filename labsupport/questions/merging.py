@@ -67,7 +67,8 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
 def _read_elsewhere(script: Script, work: Sequence[Work]) -> set[str]:
     """Return the names that the tests, or any cell that is not skipped, take from other cells."""
     skipped = {cell.name for cell in script.cells if cell.role is Role.SKIPPED}
-    sources = [one.source for one in (*script.cells, *work) if one.name not in skipped]
+    sources = [cell.source for cell in script.cells if cell.name not in skipped]
+    sources += [one.source for one in work if one.name not in skipped]
     return reads(script.tests).union(*map(reads, sources))
 
 

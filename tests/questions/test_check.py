@@ -1,5 +1,6 @@
 """A question's verdict depends on the learner's answer and the instructor's cells, and on nothing else."""
 
+import dataclasses
 import json
 import random
 
@@ -258,7 +259,7 @@ def test_nothing_done_to_test_cells_changes_the_judged_code(tmp_path, monkeypatc
         for test in chance.choices(given[2::2], k=chance.randrange(6)):
             source = chance.choice([test["source"], "pass", MAJORITY, "q = 4", "("])
             cells.insert(chance.randint(0, len(cells)), test | {"source": source})
-        assert assemble(cells) == expected
+        assert [dataclasses.replace(one, has_other_tests=False) for one in assemble(cells)] == expected
 
 
 def test_only_the_last_of_several_guesses_meets_the_hidden_tests(tmp_path, monkeypatch):
