@@ -17,13 +17,22 @@ def get_build_hook() -> type:
             if version == "editable":
                 return
             sys.path.insert(0, self.root)
-            from labsupport.publish import private, shipped
+            from labsupport.publish import edition, private, shipped
 
-            found = private.survey(Path(self.root))
-            patterns = ["/" + re.sub(r"([^\w/])", r"\\\1", name) for name in found.withheld]
+            root = Path(self.root)
+            found = private.survey(root)
+            patterns = list(map(_pattern, found.withheld))
             patterns += [f"/{folder}/**/.*" for folder in shipped.FOLDERS]  # No edition has hidden files either.
             self.build_config.target_config.setdefault("exclude", []).extend(patterns)
-            for line in found.report(found.added):
+            # `release` has already decided on an edition's files. An artifact overrides the patterns and .gitignore.
+            released = edition.unedited_files(root) - shipped.listed()
+            build_data["artifacts"].extend(map(_pattern, sorted(released)))
+            for line in found.report(found.added, freed=released):
                 print(line, file=sys.stderr)
 
     return LeaveOutPrivateFiles
+
+
+def _pattern(name: str) -> str:
+    """Return the pattern that matches exactly one file or folder, in the syntax of .gitignore."""
+    return "/" + re.sub(r"([^\w/])", r"\\\1", name)

@@ -244,6 +244,14 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
     return parse_manifest(path.read_bytes() if path.is_file() else None)
 
 
+def unedited_files(folder: pathlib.Path) -> set[str]:
+    """Return the files that are as ``release`` wrote them to `folder`, or nothing if that is not an edition."""
+    manifest = read_manifest(folder)
+    present = [name for name in manifest if (folder / name).is_file()]
+    names = {name for name in present if digest_in_manifest(name, (folder / name).read_bytes()) == manifest[name]}
+    return names | {MANIFEST} if manifest else names
+
+
 def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | None = None) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 

@@ -28,6 +28,7 @@ from labsupport.publish.signs import Kind
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 TABLES = ("record/classes/*", "canvas*.csv", "moodle_*.csv", "changes.*")
 NAMED_TABLE = re.compile(r"""^\s*(?:class_list|changes|marks) *= *["'](.+?)["']""", re.MULTILINE)  # See term.toml.
+MAX_NAMED = 8  # A report names this many of the files that remain in a withheld folder.
 
 
 @dataclasses.dataclass
@@ -38,12 +39,14 @@ class Survey:
         withheld: The files and the folders that learners do not get. A folder's name ends with a slash.
         added: The other files, which learners may get.
         causes: For a folder that is withheld because of a submission in it, that file.
+        examined: All the files that are withheld or added.
     """
 
     root: Path
     withheld: dict[str, Kind] = dataclasses.field(default_factory=dict)
     added: list[str] = dataclasses.field(default_factory=list)
     causes: dict[str, str] = dataclasses.field(default_factory=dict)
+    examined: list[str] = dataclasses.field(default_factory=list)
 
     def kind_of(self, name: str) -> Kind | None:
         """Return why learners do not get a file or a folder, or None if they may."""
@@ -59,14 +62,24 @@ class Survey:
 
         shutil.copytree(self.root / folder, target, ignore=ignored)
 
-    def report(self, given: Collection[str]) -> Iterator[str]:
-        """Yield the lines that name what was left out, and which of the added files are among those `given` out."""
+    def report(self, given: Collection[str], freed: Collection[str] = ()) -> Iterator[str]:
+        """Yield the lines that name what was left out, and which of the added files are among those `given` out.
+
+        The `freed` files go out whatever the survey has found, and are not named here.
+        """
         for name, kind in self.withheld.items():
             cause = f"its file {self.causes[name].removeprefix(name)}" if name in self.causes else "it"
-            yield f"left out {name}, because {cause} {kind.value}"
-        for names in _by_folder(name for name in self.added if name not in given):
+            inside = [one for one in self.examined if one.startswith(name)] if name.endswith("/") else [name]
+            rest = [one.removeprefix(name) for one in inside if one not in freed]
+            if len(rest) == len(inside):
+                yield f"left out {name}, because {cause} {kind.value}"
+            elif rest:
+                more = f" and {len(rest) - MAX_NAMED} more" if len(rest) > MAX_NAMED else ""
+                yield f"left out the rest of {name} ({', '.join(rest[:MAX_NAMED])}{more}), because {cause} {kind.value}"
+        added = [name for name in self.added if name not in freed]
+        for names in _by_folder(name for name in added if name not in given):
             yield f"left out {names}, which no lesson of this edition needs"
-        for names in _by_folder(name for name in self.added if name in given):
+        for names in _by_folder(name for name in added if name in given):
             yield f"included your {names}"
 
 
@@ -86,7 +99,7 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
     own = shipped.among(names, root) | solved
     shared = {*(f"{folder}/" for folder in folders), *(folder for name in own for folder in _folders(name))}
     added = sorted(names - own)
-    found = Survey(root)
+    found = Survey(root, examined=added)
     if not added:
         return found
 

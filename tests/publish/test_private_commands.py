@@ -196,3 +196,20 @@ def test_a_package_has_nothing_private(course, tmp_path, kind):
 def test_the_list_of_the_courses_files_is_complete():
     names = {name for name in given.files() if name.partition("/")[0] in shipped.FOLDERS}
     assert names - shipped.listed() == set(), "add them to Git, and run: python3 -m labsupport.publish.shipped"
+
+
+def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):
+    ours = shutil.copytree(course.with_name("ours"), tmp_path / "ours")
+    write(ours, {"lessons/data/our [1] shop.sqlite": b"Git ignores this file."})
+    folder = tmp_path / "edition"
+    labsupport(course, "release", f"--for-learners {folder} --lessons 00,60 --extra {ours}")
+    released = {path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file()}
+    answer = (course / "lessons/inbox/Zelda Bell/work.ipynb").read_bytes()
+    write(folder, {"lessons/data/work.ipynb": answer, "lessons/data/essay.txt": b"PLANTED_ANSWER"})
+    uv("build", "--python", sys.executable, "--out-dir", tmp_path / "dist", cwd=folder)
+    names = {
+        name.partition(".whl/")[2].replace("labsupport/course_files/", "") for name in assert_clean(tmp_path / "dist")
+    }
+    expected = {name for name in released if name.startswith(("lessons/", "docs/", "labsupport/"))}
+    assert {"lessons/60_quorums.ipynb", "lessons/data/our [1] shop.sqlite"} < expected
+    assert expected - names == {"labsupport/environment/jupyter/jupyter_labsupport.py"}  # It moves to the top level.
