@@ -18,6 +18,8 @@ def main(arguments: argparse.Namespace) -> int:
     """Run the ``release`` command."""
     if arguments.solutions and not arguments.for_learners:
         raise LearnerError("--solutions adds solutions to a learners' edition.", do="add --for-learners DIR")
+    if arguments.include and not arguments.for_learners:
+        raise LearnerError("--include adds files to a learners' edition.", do="add --for-learners DIR")
     if arguments.despite_late_work and not arguments.solutions:
         raise LearnerError("--despite-late-work has no effect on its own.", do="name an assignment with --solutions")
     if arguments.extra:

@@ -27,7 +27,7 @@ def get_build_hook() -> type:
             # `release` has already decided on an edition's files. An artifact overrides the patterns and .gitignore.
             released = edition.unedited_files(root) - shipped.listed()
             build_data["artifacts"].extend(map(_pattern, sorted(released)))
-            for line in found.report(found.added, freed=released):
+            for line in found.report(freed=released):
                 print(line, file=sys.stderr)
 
     return LeaveOutPrivateFiles

@@ -21,6 +21,7 @@ from labsupport.publish import (
     conversion,
     glossary,
     handout,
+    inclusion,
     lineage,
     navigation,
     private,
@@ -89,19 +90,26 @@ def file_of(lesson: Lesson) -> str:
 
 
 def given_out(
-    withheld: Collection[str] = (), plan: term.Term | None = None, *, kept: Collection[str] = ()
+    withheld: Collection[str] = (),
+    plan: term.Term | None = None,
+    *,
+    kept: Collection[str] = (),
+    included: Sequence[inclusion.Included] = (),
 ) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no tests or `withheld` notebooks.
 
     Its navigation follows the term `plan`, whose unassigned exercises stay in their notebooks, but do not count.
     It has only the solutions that `plan` hands out. A workshop is not trimmed of the `kept` files.
+    It has the `included` files even if they look private.
     """
     plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
     files = _files_of(ROOT, FOR_LEARNERS, locations.notebooks_in(ROOT / "solutions").values())
+    files |= inclusion.contents(included, ROOT)
+    kept = {*kept, *(one.name for one in included)}
     if checks := catalogue.extra_checks():
         own = [one for one in catalogue.lessons() if catalogue.notebook_folder(one) == checks.parent]
-        added = _own_files(checks, own, withheld)
+        added = _own_files(checks, own, withheld) | inclusion.contents(included, checks.parents[1])
         kept = {*kept, *added}
         for name, data in added.items():
             if files.setdefault(name, data) != data:
@@ -123,6 +131,7 @@ def given_out(
     if leads_with_tour or not present:
         files = workshop.trimmed(files, present, kept)
     handout.add(files, plan)
+    files |= inclusion.record(included)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in (*catalogue.lessons(), *catalogue.TOUR):
         if file_of(lesson) in files:
@@ -157,6 +166,7 @@ def _own_files(checks: pathlib.Path, lessons: Sequence[Lesson], withheld: Collec
             listed = beside.listed(checks.parent)
             own = listed.keys() - question_files.copies(checks.parents[1]).keys()
             needed.update(beside.named(text, listed, guessed=own), (name for name in listed if name in text))
+            needed.update(question_files.linked(text))
     return {name: data for name, data in files.items() if name.removeprefix("lessons/") not in waiting - needed}
 
 
@@ -252,7 +262,12 @@ def unedited_files(folder: pathlib.Path) -> set[str]:
     return names | {MANIFEST} if manifest else names
 
 
-def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | None = None) -> dict[str, bytes]:
+def write(
+    folder: pathlib.Path,
+    lessons: Collection[Lesson],
+    plan: term.Term | None = None,
+    included: Sequence[inclusion.Included] = (),
+) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
     The edition has the tour, `lessons` and those that it had before. A lesson with full checks brings the first one.
@@ -271,7 +286,7 @@ def write(folder: pathlib.Path, lessons: Collection[Lesson], plan: term.Term | N
     withheld = {file_of(lesson) for lesson in optional if lesson not in lessons} - previous.keys()
     plan = plan or term.of_edition(folder)
     plan = dataclasses.replace(plan, leads_with_tour=plan.leads_with_tour or bool(stops))
-    files = given_out(withheld, plan, kept=previous)
+    files = given_out(withheld, plan, kept=previous, included=included)
     if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",

@@ -21,7 +21,7 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from labsupport.files import INCIDENT_FOLDER
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, omissions
 from labsupport.publish import shipped, signs
 from labsupport.publish.signs import Kind
 
@@ -40,6 +40,8 @@ class Survey:
         added: The other files, which learners may get.
         causes: For a folder that is withheld because of a submission in it, that file.
         examined: All the files that are withheld or added.
+        released: The instructor's notebooks that ``release`` generates, and their checks. They are never withheld.
+        graded: The files that are withheld because a results folder has them on record.
     """
 
     root: Path
@@ -47,6 +49,8 @@ class Survey:
     added: list[str] = dataclasses.field(default_factory=list)
     causes: dict[str, str] = dataclasses.field(default_factory=dict)
     examined: list[str] = dataclasses.field(default_factory=list)
+    released: list[str] = dataclasses.field(default_factory=list)
+    graded: set[str] = dataclasses.field(default_factory=set)
 
     def kind_of(self, name: str) -> Kind | None:
         """Return why learners do not get a file or a folder, or None if they may."""
@@ -62,11 +66,13 @@ class Survey:
 
         shutil.copytree(self.root / folder, target, ignore=ignored)
 
-    def report(self, given: Collection[str], freed: Collection[str] = ()) -> Iterator[str]:
-        """Yield the lines that name what was left out, and which of the added files are among those `given` out.
+    def report(self, given: Collection[str] | None = None, freed: Collection[str] = ()) -> Iterator[str]:
+        """Yield the lines that name what was left out, and each of the instructor's files that is `given` out.
 
-        The `freed` files go out whatever the survey has found, and are not named here.
+        By default, all that are not withheld are given out. The `freed` files go out whatever the survey has found, and
+        are not named here.
         """
+        given = {*self.added, *self.released} if given is None else given
         for name, kind in self.withheld.items():
             cause = f"its file {self.causes[name].removeprefix(name)}" if name in self.causes else "it"
             inside = [one for one in self.examined if one.startswith(name)] if name.endswith("/") else [name]
@@ -76,10 +82,11 @@ class Survey:
             elif rest:
                 more = f" and {len(rest) - MAX_NAMED} more" if len(rest) > MAX_NAMED else ""
                 yield f"left out the rest of {name} ({', '.join(rest[:MAX_NAMED])}{more}), because {cause} {kind.value}"
-        added = [name for name in self.added if name not in freed]
-        for names in _by_folder(name for name in added if name not in given):
+        for names in by_folder(name for name in self.added if name not in given):
             yield f"left out {names}, which no lesson of this edition needs"
-        for names in _by_folder(name for name in added if name in given):
+        for names in by_folder(
+            name for name in sorted(self.added + self.released) if name in given and name not in freed
+        ):
             yield f"included your {names}"
 
 
@@ -92,14 +99,19 @@ class _Graded(NamedTuple):
     with_folder: bool
 
 
-def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
-    """Examine some folders of the course, or of an instructor's folder of lessons."""
+def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS, opened: Collection[str] = ()) -> Survey:
+    """Examine some folders of the course, or of an instructor's folder of lessons.
+
+    The `opened` files and folders, and the folders around them, are not withheld for a neighbor's sake.
+    """
     names = {name for folder in folders for name in _files_in(root, folder)}
     solved = {name for name in names if name.startswith("solutions/") and name.endswith(".ipynb")}
-    own = shipped.among(names, root) | solved
+    released = shipped.of_lessons(names, root, is_course="labsupport" in folders)
+    own = names & {*shipped.listed(), *released, omissions.FILE, *solved}
     shared = {*(f"{folder}/" for folder in folders), *(folder for name in own for folder in _folders(name))}
+    unlocked = {folder for name in opened for folder in (*_folders(name), name) if folder.endswith("/")}
     added = sorted(names - own)
-    found = Survey(root, examined=added)
+    found = Survey(root, examined=added, released=sorted(released - shipped.listed()))
     if not added:
         return found
 
@@ -108,12 +120,14 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
         for origin in signs.of_folder(root / folder):
             if origin is Kind.RESULTS:
                 results.append(root / folder)
-            if folder in shared:
+            # Any file in a copy of the course may be a solution, so opening it frees nothing.
+            if folder in shared or (folder in unlocked and origin is not Kind.COURSE):
                 written = [path for path in (root / folder).iterdir() if signs.ENTRIES[origin].fullmatch(path.name)]
                 found.withheld |= {f"{folder}{path.name}{'/' * path.is_dir()}": origin for path in written}
             else:
                 found.withheld.setdefault(folder, origin)
 
+    shared |= unlocked
     graded = _graded(results)
     tables = {_digest(path) for one in results for path in _tables(one)} - {""}
     for name in added:
@@ -123,6 +137,7 @@ def survey(root: Path, folders: Sequence[str] = shipped.FOLDERS) -> Survey:
         kind = Kind.RESULTS if digest in tables else _kind(root, name)
         if place := _graded_place(name, graded.get(digest, ()) if digest else (), kind):
             found.withheld[name if place in shared else place] = Kind.SUBMISSION
+            found.graded.add(name)
         elif kind is Kind.SUBMISSION:
             place = next((one for one in _folders(name) if one not in shared), name)
             found.withheld[place] = kind
@@ -159,6 +174,8 @@ def _graded_place(name: str, copies: Iterable[_Graded], kind: Kind | None) -> st
     Equal content is not enough, because learners send back the data files and modules that they were given.
     """
     for copy in copies:
+        if copy.with_folder and copy.folder in ("lessons", "solutions") and name == f"{copy.folder}/{copy.name}":
+            continue  # The instructor has tried the grader on the course's own folder.
         folder = name.removesuffix(copy.name)
         if name.endswith(f"/{copy.name}") and (kind is Kind.SUBMISSION or PurePosixPath(folder).name == copy.folder):
             return folder if copy.with_folder else name
@@ -206,7 +223,7 @@ def _folders(name: str) -> list[str]:
     return [name[: slash.end()] for slash in re.finditer("/(?=.)", name)]
 
 
-def _by_folder(names: Iterable[str]) -> list[str]:
+def by_folder(names: Iterable[str]) -> list[str]:
     """Return one list for each folder, such as "lessons/data/a.csv, b.csv"."""
     folders: dict[str, list[str]] = {}
     for name in names:

@@ -12,6 +12,7 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from labsupport.checks import answer_files
 from labsupport.errors import LearnerError
@@ -21,7 +22,11 @@ from labsupport.publish.private import survey
 from labsupport.questions import beside, question, reading
 from labsupport.questions.question import Question
 
-LINK = re.compile(r"""(?:\]\(|src=["'])(?:\./)?([\w./-]+)""")
+# This finds a link's target in angle brackets, or up to its title or its closing parenthesis, or in an attribute.
+LINK = re.compile(
+    r"""\]\(\s*(?:<([^<>\n]+)>|((?:[^()\n]|\([^()\n]*\))+?)(?=\s*\)|\s+["'=]))"""
+    r"""|src=(?:"([^"\n\\]+)|'([^'\n\\]+))"""
+)
 # This finds the outputs of cells that no test runs, such as a plot. A trial of the solutions finds the others.
 OUTPUT = re.compile(
     r"""\.(?:save\w*|to_\w+)\(\s*["'](?:\./)?([^"'\n]+)"""
@@ -93,7 +98,13 @@ def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, o
     if any(one.has_hidden for one in solved.public.questions):
         reached = beside.named(f"{visible}\n{graded}", private | given, guessed=private)
         hidden = {name: path for name, path in reached.items() if name not in given}
-    return Files(given, hidden, {name: files[name] for name in LINK.findall(text) if name in files})
+    return Files(given, hidden, {name: files[name] for name in linked(text) if name in files})
+
+
+def linked(text: str) -> list[str]:
+    """Return the paths to which Markdown or HTML links, as the file system spells them."""
+    targets = (re.split("[#?]", "".join(groups))[0] for groups in LINK.findall(text))
+    return [unquote(target.replace("&amp;", "&")).removeprefix("./") for target in targets]
 
 
 def require_fit(found: Files, root: Path) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import argparse
 import pathlib
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from labsupport import locations
 from labsupport.errors import LearnerError, disk_errors_explained
@@ -24,9 +24,11 @@ from labsupport.publish import (
     edits,
     glossary,
     handout,
+    inclusion,
     planning,
     private,
     resuming,
+    shipped,
     structure,
     term,
 )
@@ -111,6 +113,8 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     edition.chosen_lessons(selection)  # A mistake is reported before any file changes.
     root = checks.parents[1] if checks else ROOT
     conflicts.require_resolved(root)
+    places = {course: _folders(course) for course in (ROOT, root)}
+    choice = inclusion.choose(getattr(args, "include", ()), args.for_learners, places)
     changes = outdated()
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
@@ -122,12 +126,13 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
             for path in pages
             if found.kind_of(path.relative_to(root).as_posix()) in (Kind.MARKED, Kind.SUBMISSION)
             and path not in changes
+            and path.relative_to(root).as_posix() not in choice.names(root)
         ]
         if problems:
             print(*problems, sep="\n", file=sys.stderr)
             return 1
-        for line in () if args.for_learners else found.report(found.added):
-            print(line)
+        if not args.for_learners:
+            _print_report([found], None, choice)
     else:
         _apply(changes, root)
     if not changes:
@@ -138,7 +143,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
             manifest = edition.read_manifest(args.for_learners)
             present = [one.number for one in catalogue.lessons() if edition.file_of(one) in manifest]
             selection = (",".join(present) or catalogue.TOUR_NAME) if manifest else None
-        _write_edition(args.for_learners, selection, term_file, root, with_solutions)
+        _write_edition(args.for_learners, selection, term_file, root, with_solutions, choice)
     return 0
 
 
@@ -196,6 +201,7 @@ def _write_edition(
     term_file: pathlib.Path | None,
     root: pathlib.Path,
     with_solutions: Callable[[term.Term], term.Term] | None,
+    choice: inclusion.Choice,
 ) -> None:
     if root != ROOT:
         _compare_course()
@@ -205,7 +211,7 @@ def _write_edition(
     if selection is not None or not term_file:
         lessons += edition.chosen_lessons(selection)
     earlier = edition.read_manifest(folder)
-    files = edition.write(folder, lessons, plan)
+    files = edition.write(folder, lessons, plan, choice.included)
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if selection is not None or term_file:
         included = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
@@ -214,8 +220,14 @@ def _write_edition(
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
     surveys = [_survey(course) for course in dict.fromkeys((ROOT, root))]
-    for line in (line for found in surveys for line in found.report(files)):
-        print(line)
+    _print_report(surveys, files, choice)
+    for one in choice.included:
+        if (
+            one.kind
+            and one.is_remembered
+            and earlier.get(one.name) != edition.digest_in_manifest(one.name, files[one.name])
+        ):
+            print(f"warning: {one.name} has changed since the previous edition; check that learners may still have it")
     if removed := [name for name in earlier.keys() - files.keys() if any(found.kind_of(name) for found in surveys)]:
         print(
             f"warning: the previous edition had {len(removed)} of the files that are now left out, such as "
@@ -223,6 +235,16 @@ def _write_edition(
         )
     for line in handout.summary(plan):
         print(line)
+
+
+def _print_report(surveys: Sequence[private.Survey], given: Collection[str] | None, choice: inclusion.Choice) -> None:
+    """List the instructor's files that go out and those that do not, and say how to overrule that."""
+    lines = [line for found in surveys for line in found.report(given, choice.names(found.root))]
+    for line in (*lines, *choice.report()):
+        print(line)
+    if any(found.kind_of(name) for found in surveys for name in set(found.examined) - choice.names(found.root)):
+        option = "--for-learners DIR --include PATH" if given is None else "--include PATH"
+        print(f"if learners should get something that was left out, repeat the command with {option}")
 
 
 def _compare_course() -> None:
@@ -240,4 +262,8 @@ def _compare_course() -> None:
 
 def _survey(root: pathlib.Path) -> private.Survey:
     """Examine the folders that an edition takes from the course, or from an instructor's own folder."""
-    return private.survey(root) if root == ROOT else private.survey(root, ["lessons"])
+    return private.survey(root, _folders(root))
+
+
+def _folders(root: pathlib.Path) -> Sequence[str]:
+    return shipped.FOLDERS if root == ROOT else ["lessons"]

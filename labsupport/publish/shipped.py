@@ -13,7 +13,7 @@ import subprocess
 from pathlib import Path
 
 from labsupport import locations
-from labsupport.lessons import catalogue, omissions
+from labsupport.lessons import catalogue
 
 FOLDERS = (".devcontainer", "docs", "lessons", "labsupport")
 LIST = Path(__file__).with_name("shipped.txt")
@@ -26,10 +26,15 @@ def listed() -> frozenset[str]:
     return frozenset(LIST.read_text("utf-8").splitlines())
 
 
-def among(names: set[str], root: Path) -> set[str]:
-    """Return the names that come with the course, or belong to a lesson that ``release`` generates in `root`."""
-    generated = {f"lessons/{name}" for name in locations.notebooks_in(root / "solutions")}
-    return names & {*listed(), *generated, omissions.FILE} | set(filter(CHECKS.fullmatch, names))
+def of_lessons(names: set[str], root: Path, is_course: bool) -> set[str]:
+    """Return the notebooks that ``release`` generates in `root`, and the checks among `names`.
+
+    In the course, it generates every solved notebook. In an instructor's own folder, it generates only the lessons.
+    """
+    checks = root / "lessons" / catalogue.CHECKS_FOLDER
+    solved = locations.notebooks_in(root / "solutions")
+    generated = {f"lessons/{name}" for name, path in solved.items() if is_course or (checks / f"l{path.stem}").is_dir()}
+    return generated | set(filter(CHECKS.fullmatch, names))
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ is a part of the output itself, and must keep matching what those releases wrote
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import enum
 import io
@@ -37,7 +38,8 @@ JOURNAL = rb'\A(?:\["(?:format|seed)", \d+\]\r?\n|\{"seed": \d+\}\r?\n\{"key": \
 # These are the headers of the grader's tables, and of Canvas's and Moodle's, as `_header` returns them.
 TABLE = re.compile(
     rb"learner,(?:id,.*\bpoints,of,late|lesson,points,late|mark,comment|assignment,file,submitted)"
-    rb"|time,learner,assignment,before,after|Student,ID,SIS User ID,|Identifier,Full name,"
+    rb"|time,learner,assignment,before,after|Identifier,Full name,"
+    rb"|(?:Student|LastName,FirstName),ID,SIS (?:User|Login) ID,"
 )
 SHEET = re.compile(r"xl/(?:sharedStrings|worksheets/\w+)\.xml|content\.xml")  # These hold a workbook's text.
 SHEET_TEXT = re.compile(rb"<(?:t|text:p)(?: [^>]*)?>([^<]*)")
@@ -62,6 +64,7 @@ LMS_NAME = re.compile(
 )
 # Canvas's names can also be those of data files, so they count only beside a submission that has such a name.
 CANVAS_NAME = re.compile(r"[^/]+_(?:\d+|anon_[A-Za-z0-9]+)_(?:\d+_.+|link\.html|text\.html)|anon_[A-Za-z0-9]+_\d+_.+")
+REGION = re.compile(f"BEGIN (?:{'|'.join(conventions.REMEDIES)})")
 PACKED = b"labsupport pack"  # ``pack`` ends a zip file with this comment.
 
 # A command has written any folder that has one of these files.
@@ -78,7 +81,7 @@ ENTRIES = {
 }
 MAX_DEPTH = 4  # Archives are opened inside archives up to this depth.
 MAX_BYTES = 50_000_000
-# Only pages, notebooks, modules and archives can have a sign after their first `HEAD_BYTES`.
+# Only pages, notebooks, modules and archives can have a sign other than `REGION` after their first `HEAD_BYTES`.
 HEAD_BYTES = 65_536
 DOCUMENT = re.compile(rb"(?:\xef\xbb\xbf)?\s*[{<]")
 ARCHIVE = re.compile(rb"PK|\x1f\x8b|BZh|\xfd7zXZ|(?s:.{257})ustar")
@@ -104,7 +107,8 @@ def of_file(name: str, stream: IO[bytes], depth: int = 0) -> Kind | None:
         if f"/{member}".endswith(tuple(f"/{sign}" for sign in IN_A_COPY)):
             return Kind.COURSE
         inside.add(of_file(member, io.BytesIO(content), depth + 1))
-    if kind := next((kind for kind in reversed(Kind) if kind in inside), None):
+    # A marked file inside must not hide that the archive is a submission, which takes its folder along.
+    if kind := next((kind for kind in reversed(Kind) if kind in inside - {Kind.MARKED}), None):
         return kind
     if TABLE.match(_header(name, data[:HEAD_BYTES])):
         return Kind.RESULTS
@@ -115,7 +119,7 @@ def of_file(name: str, stream: IO[bytes], depth: int = 0) -> Kind | None:
     is_answered = is_notebook and (EXERCISE_CELL.search(data) or CHECK_CELL.search(data))
     if is_answered or data.endswith(PACKED) or LMS_NAME.search(name) or _defines_project(path, data):
         return Kind.SUBMISSION
-    if (is_notebook or path.suffix == ".md") and is_marked(data):
+    if Kind.MARKED in inside or ((is_notebook or path.suffix == ".md") and is_marked(data)) or _has_region(stream):
         return Kind.MARKED
     # A name is weak evidence, so it counts neither against the folder nor against the archive that holds the file.
     return Kind.MARKED if depth == 0 and name.startswith("lessons/") and _is_named_like_an_answer(path) else None
@@ -125,6 +129,20 @@ def is_marked(data: bytes) -> bool:
     """Return whether a notebook or a page marks a part as secret, or has an exercise cell."""
     text = data.decode(errors="replace")
     return "BEGIN SOLUTION" in text or bool(EXERCISE_CELL.search(data)) or conventions.text_has_markers(text)
+
+
+def _has_region(stream: IO[bytes]) -> bool:
+    """Return whether a file is text, and begins a solution, hidden tests or a mark scheme anywhere."""
+    stream.seek(0)
+    block = stream.read(HEAD_BYTES)
+    if b"\0" in block and not block.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return False
+    previous = b""
+    while block:
+        if REGION.search((previous + block).replace(b"\0", b"").decode("latin-1")):
+            return True
+        previous, block = block[-100:], stream.read(HEAD_BYTES)  # A marker may span two blocks.
+    return False
 
 
 def _is_named_like_an_answer(path: PurePosixPath) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Collection, Mapping, Sequence
+from urllib.parse import quote
 
 from labsupport.checks.exercise import Lesson
 from labsupport.lessons import catalogue
@@ -59,7 +60,8 @@ def trimmed(edition: Mapping[str, bytes], quizzes: Sequence[Lesson], kept: Colle
         files[EXAMPLES] = b"".join(files[EXAMPLES].rpartition(b"# The shop\n")[1:])
     text = b"".join(data for name, data in files.items() if name.startswith(("lessons/", "docs/")))
     for name in [name for name in files if name.startswith(KEPT_IF_NAMED) and name not in kept]:
-        if posixpath.basename(name).encode() not in text:
+        file = posixpath.basename(name)
+        if not any(spelling.encode() in text for spelling in (file, file.replace(" ", "%20"), quote(file))):
             del files[name]
     left_out = _with_folders(edition) - _with_folders(files)
     return {name: _without_links(name, data, left_out) for name, data in files.items()}

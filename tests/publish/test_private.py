@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import csv
 import io
 import json
@@ -15,7 +16,8 @@ import openpyxl
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish import edition, private, question_files, release
+from labsupport.grading.term.downloads import Downloads
+from labsupport.publish import edition, private, question_files, release, signs
 from tests import given
 from tests.publish.test_edits import course, run  # noqa: F401
 
@@ -35,6 +37,9 @@ MATERIAL = {
     "docs/syllabus.md": b"# Syllabus\nIt begins with: This file holds the feedback on your submission.\n",
     "docs/2026-27 - Distributed Systems - Fall 2026.pdf": b"%PDF",
     "docs/05_kafka.zip": b"PK pictures",
+    "lessons/data/people.csv": b"LastName,FirstName,ID,City\nDoe,Jane,1,Oslo\n",
+    "lessons/data/notes.txt": b"We begin solution two with the hidden tests.\n",
+    "lessons/data/program.bin": b"\x7fELF\0BEGIN SOLUTION",
 }
 
 
@@ -106,6 +111,67 @@ def test_a_submission_that_is_on_no_record_takes_its_folder_along(root, name):
     write(root, {"docs/in/ben/essay.txt": b"mine"})
     assert withheld(root) == ["docs/in/", f"lessons/{name}"]
     assert f"left out docs/in/, because its file ada/{name} may" in next(private.survey(root).report([]))
+
+
+@pytest.mark.parametrize("marker", ["### BEGIN SOLUTION", "# BEGIN HIDDEN TESTS", "=== BEGIN MARK SCHEME ==="])
+def test_any_text_with_a_marker_stays_out_alone(root, marker):
+    files = {f"lessons/data/{name}": marker.encode() for name in ("quiz.md~", "quiz.html", "quiz.py", "quiz")}
+    files["lessons/data/notepad.txt"] = marker.encode("utf-16")
+    files["lessons/data/long.tex"] = b"%" * (2 * signs.HEAD_BYTES - 8) + marker.encode()
+    files["lessons/data/backup.zip"] = zipped("quiz.txt", marker)
+    write(root, files)
+    assert withheld(root) == sorted(files)
+
+
+def test_a_marker_in_a_submitted_archive_does_not_free_its_folder(root):
+    write(root, {"docs/in/Ada_7_assignsubmission_file_a.zip": zipped("a.py", "### BEGIN SOLUTION"), "docs/in/b": b"b"})
+    assert withheld(root) == ["docs/in/"]
+
+
+def test_in_an_own_folder_only_a_released_notebook_is_taken_on_trust(root):
+    names = [f"{folder}/{name}.ipynb" for folder in ("lessons", "solutions") for name in ("60_quiz", "draft")]
+    write(root, dict.fromkeys([*names, "lessons/lab_checks/l60_quiz/lesson.py"], b"### BEGIN SOLUTION"))
+    found = private.survey(root, ["lessons"])
+    assert list(found.withheld) == ["lessons/draft.ipynb"]
+    assert found.released == ["lessons/60_quiz.ipynb", "lessons/lab_checks/l60_quiz/lesson.py"]
+
+
+@pytest.mark.parametrize("names", ["Student", "LastName,FirstName"])
+@pytest.mark.parametrize("ids", ["SIS User ID,SIS Login ID", "SIS Login ID"])
+def test_every_form_of_the_canvas_gradebook_stays_out(root, names, ids):
+    write(root, {"lessons/data/a.csv": f"{names},ID,{ids},Section,week-01 (7)\n".encode()})
+    assert withheld(root) == ["lessons/data/a.csv"]
+
+
+def put_on_record(root, folder):
+    """Record a folder in root/results, as ``grade`` does."""
+    with Downloads(root / "results") as downloads:
+        downloads.add([str(root / folder)])
+        downloads.commit()
+
+
+def test_a_trial_of_the_grader_makes_no_submissions_and_frees_none(root):
+    write(root, {"solutions/a.csv": b"1", "lessons/in/ada.ipynb": ANSWER, "lessons/in/essay.txt": b"mine"})
+    write(root, {"docs/ben/lessons/essay.txt": b"also mine"})
+    for folder in ("lessons", "solutions", "docs/ben/lessons"):
+        put_on_record(root, folder)
+    assert withheld(root) == ["docs/ben/lessons/", "lessons/in/"]
+    assert private.survey(root, ["solutions"]).added == ["solutions/a.csv"]
+
+
+@pytest.mark.parametrize(
+    "text, names",
+    [
+        ("![a](our%20cluster.png) ![b](<our ring.png>)", ["our cluster.png", "our ring.png"]),
+        ('![a](./our%20cluster.png "Ours (new)") and [b](b.csv#top)', ["our cluster.png", "b.csv"]),
+        ("""<img src="our cluster.png" alt="key.png"> <img src='a%20b.png'>""", ["our cluster.png", "a b.png"]),
+        ("(see ![a](shot%20(1).png), or key.png) ![](a.png =100x)", ["shot (1).png", "a.png"]),
+        ("[a](key.txt%20sample.txt) [b](<key.txt sample.txt>)", ["key.txt sample.txt"] * 2),
+        ("key.txt, <key.txt> and (key.txt) are not links", []),
+    ],
+)
+def test_a_link_names_exactly_its_target(text, names):
+    assert question_files.linked(text) == names
 
 
 def test_a_name_alone_keeps_out_only_that_file(root):
@@ -212,7 +278,7 @@ def test_a_renewed_edition_keeps_no_trace_of_what_it_had_leaked(course, monkeypa
         patch.setattr(private, "survey", lambda root, _: private.Survey(root))
         assert "lessons/autumn/grades.csv" in edition.write(folder, [])
     write(folder, {"lessons/notes.txt": b"kept"})
-    release._write_edition(folder, "tour", None, course, None)
+    release.main(argparse.Namespace(for_learners=folder, lessons=["tour"]))
     assert "warning: the previous edition had" in capsys.readouterr().out
     assert not (folder / "lessons/autumn").exists() and (folder / "lessons/notes.txt").exists()
     with zipfile.ZipFile(course / "edition.zip") as archive:

@@ -172,7 +172,12 @@ def test_an_edition_has_nothing_private_and_the_instructor_sees_what_else_it_has
     assert "left out lessons/marks/, because it holds marks" in printed
     assert "left out lessons/download.zip, because" in printed
     included = re.findall("^included your (.*)", printed, re.MULTILINE)
-    assert included == [name for name in sorted(OWN) if f"edition/{name}" in names]
+    quiz = ["lessons/60_quorums.ipynb", "lessons/lab_checks/l60_quorums/lesson.py"]
+    included = [
+        f"{line.rpartition('/')[0]}/{file}" for line in included for file in line.rpartition("/")[2].split(", ")
+    ]
+    expected = [*OWN, *quiz, "lessons/lab_checks/l60_quorums/questions.json"]
+    assert sorted(included) == sorted(name for name in expected if f"edition/{name}" in names)
 
 
 def test_an_autograder_has_nothing_private(course, tmp_path):
@@ -200,9 +205,9 @@ def test_the_list_of_the_courses_files_is_complete():
 
 def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):
     ours = shutil.copytree(course.with_name("ours"), tmp_path / "ours")
-    write(ours, {"lessons/data/our [1] shop.sqlite": b"Git ignores this file."})
+    write(ours, {"lessons/data/our [1] shop.sqlite": b"Git ignores this file.", "lessons/how.txt": b"BEGIN SOLUTION"})
     folder = tmp_path / "edition"
-    labsupport(course, "release", f"--for-learners {folder} --lessons 00,60 --extra {ours}")
+    labsupport(course, "release", f"--for-learners {folder} --lessons 00,60 --extra {ours} --include lessons/how.txt")
     released = {path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file()}
     answer = (course / "lessons/inbox/Zelda Bell/work.ipynb").read_bytes()
     write(folder, {"lessons/data/work.ipynb": answer, "lessons/data/essay.txt": b"PLANTED_ANSWER"})
@@ -211,5 +216,5 @@ def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_sub
         name.partition(".whl/")[2].replace("labsupport/course_files/", "") for name in assert_clean(tmp_path / "dist")
     }
     expected = {name for name in released if name.startswith(("lessons/", "docs/", "labsupport/"))}
-    assert {"lessons/60_quorums.ipynb", "lessons/data/our [1] shop.sqlite"} < expected
+    assert {"lessons/60_quorums.ipynb", "lessons/data/our [1] shop.sqlite", "lessons/how.txt"} < expected
     assert expected - names == {"labsupport/environment/jupyter/jupyter_labsupport.py"}  # It moves to the top level.

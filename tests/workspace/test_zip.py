@@ -42,7 +42,7 @@ def release(tmp_path, monkeypatch):
             "labsupport/publish/released_versions.json": versions.dumps(known).encode(),
             f"{UNEDITED}/00_start_here.json": files[LESSON],
         }
-        monkeypatch.setattr(edition, "given_out", lambda *_, kept: CODE | files | shipped)
+        monkeypatch.setattr(edition, "given_out", lambda *_, **__: CODE | files | shipped)
         edition.write(tmp_path / name, ())
         return tmp_path / f"{name}.zip"
 

@@ -50,8 +50,7 @@ def main(args: argparse.Namespace) -> int:
         destination.replace(out, built)
     finally:
         orphans.discard(scratch)
-    found = private.survey(locations.COURSE)
-    for line in found.report(found.added):
+    for line in private.survey(locations.COURSE).report():
         print(line)
     print(f"Wrote the site to {args.out}. To view it, run: python3 -m http.server --bind 127.0.0.1 -d {args.out}")
     return 0
