@@ -14,6 +14,7 @@ from labsupport.errors import LearnerError
 from labsupport.publish import edition, inclusion, release, shipped
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
 from tests.publish.test_private import ANSWER, FORMATS, put_on_record, write
+from tests.questions.authoring import NAME, labsupport, save, solution, text
 
 MARKS = b"learner,mark,comment\nAda,1,\n"
 QUOTE = b"Write below ### BEGIN SOLUTION"
@@ -133,6 +134,16 @@ def test_a_workshop_has_a_linked_picture_with_a_space_and_an_included_one(course
     write(course, {"docs/plan.md": b"![](../lessons/images/our%20cluster.png)"})
     names = hand_out("lessons/images/named.png", lessons="tour")[0]
     assert names == {"docs/plan.md", "lessons/images/our cluster.png", "lessons/images/named.png"}
+
+
+def test_the_pictures_that_a_question_links_to_go_out_and_no_other(tmp_path):
+    pictures = {f"solutions/our {name}.png": name.encode() for name in ("cluster", "ring", "shop", "key")}
+    write(tmp_path / "ours", pictures)
+    links = '![](our%20cluster.png) ![](<our ring.png>) <img src="our shop.png">\n' + solution("![](our%20key.png)")
+    save(tmp_path / "ours/solutions" / NAME, [text(links), solution("n = 3"), "assert n == 3"])
+    labsupport("release", "--extra", tmp_path / "ours", "--for-learners", tmp_path / "edition", "--lessons", "60")
+    given = {path.stem for path in tmp_path.glob("edition/lessons/our *")}
+    assert given == {"our cluster", "our ring", "our shop"}
 
 
 @pytest.mark.parametrize("seed", range(6))
