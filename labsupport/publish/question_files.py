@@ -33,6 +33,7 @@ OUTPUT = re.compile(
     r"""|["'](?:\./)?([^"'\n]+)["'](?:\)\.write_|(?:, *|\)\.open\()(?:mode=)?["'][wax][bt+]*["'])"""
 )
 PROJECT_FILE = re.compile(r"""project_file *= *["']([^"']+)""")
+OVERRULE = "if learners may have it, keep it in lessons/, and pass --for-learners DIR --include PATH"
 MAX_BYTES = 20_000_000  # Each run of a test cell gets a copy of the files.
 
 
@@ -107,24 +108,29 @@ def linked(text: str) -> list[str]:
     return [unquote(target.replace("&amp;", "&")).removeprefix("./") for target in targets]
 
 
-def require_fit(found: Files, root: Path) -> None:
-    """Raise `LearnerError` if the files are too large, or one that learners would get is not meant for them."""
+def require_fit(found: Files, root: Path, included: Collection[str] = ()) -> None:
+    """Raise `LearnerError` if the files are too large, or one that learners would get is not meant for them.
+
+    The instructor has decided that learners may have the `included` files.
+    """
     sizes = {path: path.stat().st_size for path in (*found.given.values(), *found.hidden.values())}
     if sum(sizes.values()) > MAX_BYTES:
         largest = max(sizes, key=sizes.__getitem__)
         raise LearnerError(f"the code's files exceed {MAX_BYTES:,} bytes.", do=f"use a smaller sample of {largest}")
     examined = survey(root, ["lessons", "solutions"])
     for path in (*found.given.values(), *found.linked.values()):
+        if path.relative_to(root).as_posix() in included:
+            continue
         source = path.read_text("utf-8", "replace")
         is_source = path.suffix in (".py", ".md")
         is_marked = is_source and (conventions.to_tests(source) or conventions.to_leftovers(source))
         if is_marked or conventions.MARKER.search(source):
             raise LearnerError(
                 f"learners would receive all of {path}, which marks a solution or hidden tests.",
-                do="move that part into the notebook, or name the file only in hidden tests",
+                do=f"move that part into the notebook, or name the file only in hidden tests; {OVERRULE}",
             )
         if kind := examined.kind_of(path.relative_to(root).as_posix()):
             raise LearnerError(
                 f"learners would receive {path}, but it or its folder {kind.value}.",
-                do="keep the notebook's files apart from submissions and results, or name another file",
+                do=f"keep the notebook's files apart from submissions and results, or name another file; {OVERRULE}",
             )

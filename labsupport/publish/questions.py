@@ -31,15 +31,16 @@ from labsupport.questions.script import SKIP_TAG, Role, Work
 Result = TypeVar("Result")
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
-LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\(([\w./-]+)\)")
+LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\((?:[\w./%-]+|<[\w./% -]+>)\)")
 SLOW_CELL_S = 1.0  # A given cell is named if it takes this long in every trial.
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
-def outdated(root: Path) -> dict[Path, bytes | None]:
+def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | None]:
     """Try and list the questions of the instructor's folder `root`. Return the bytes of each file that must change.
 
-    A copy that no notebook hands out any longer gets None, and is to be removed.
+    A copy that no notebook hands out any longer gets None, and is to be removed. The notebooks may use the
+    `included` files, although they look private.
 
     Raises:
         LearnerError: A notebook is invalid, a solution fails its tests, or a starter passes them.
@@ -60,7 +61,7 @@ def outdated(root: Path) -> dict[Path, bytes | None]:
             used = question_files.find(solved, cells, root, own) if solved.public.questions else Files({}, {}, {})
             outputs = question_files.outputs(cells, folder) & set().union(*used)
             used = used.without(outputs, lessons)
-            question_files.require_fit(used, root)
+            question_files.require_fit(used, root, included)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)
@@ -189,10 +190,8 @@ def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iter
 
 def _missing_images(cells: Sequence[conversion.Cell], root: Path, given: Collection[str]) -> Iterator[str]:
     texts = (conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown")
-    for name in LOCAL_IMAGE.findall("\n".join(texts)):
-        if name.removeprefix("./") not in given and not any(
-            (course / "lessons" / name).exists() for course in (root, locations.COURSE)
-        ):
+    for name in question_files.linked("\n".join(LOCAL_IMAGE.findall("\n".join(texts)))):
+        if name not in given and not any((course / "lessons" / name).exists() for course in (root, locations.COURSE)):
             yield f"learners will not see the image {name} until you save it as lessons/{name}"
 
 

@@ -113,8 +113,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     edition.chosen_lessons(selection)  # A mistake is reported before any file changes.
     root = checks.parents[1] if checks else ROOT
     conflicts.require_resolved(root)
-    places = {course: _folders(course) for course in (ROOT, root)}
-    choice = inclusion.choose(getattr(args, "include", ()), args.for_learners, places)
+    choice = inclusion.choose(getattr(args, "include", ()), args.for_learners, places(root))
     changes = outdated()
     if getattr(args, "check", False):
         command = f"python3 -m labsupport release{f' --extra {root}' if checks else ''}"
@@ -262,8 +261,9 @@ def _compare_course() -> None:
 
 def _survey(root: pathlib.Path) -> private.Survey:
     """Examine the folders that an edition takes from the course, or from an instructor's own folder."""
-    return private.survey(root, _folders(root))
+    return private.survey(root, places(root)[root])
 
 
-def _folders(root: pathlib.Path) -> Sequence[str]:
-    return shipped.FOLDERS if root == ROOT else ["lessons"]
+def places(root: pathlib.Path) -> dict[pathlib.Path, Sequence[str]]:
+    """Map the course's folder and `root` to the folders that an edition takes from each."""
+    return {one: shipped.FOLDERS if one == ROOT else ["lessons"] for one in (ROOT, root)}

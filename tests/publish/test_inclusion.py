@@ -146,6 +146,18 @@ def test_the_pictures_that_a_question_links_to_go_out_and_no_other(tmp_path):
     assert given == {"our cluster", "our ring", "our shop"}
 
 
+def test_a_question_can_use_included_files(tmp_path):
+    write(tmp_path / "ours", WEEK | {"lessons/how.md": QUOTE})
+    links = text("[How](how.md) ![](no%20such.png)")
+    cells = [links, "n = open('week1/data.csv').read()", solution("m = int(n)"), "assert m == 1"]
+    save(tmp_path / "ours/solutions" / NAME, cells)
+    command = ("release", "--extra", tmp_path / "ours", "--for-learners", tmp_path / "edition", "--lessons", "60")
+    assert "--include PATH" in labsupport(*command, status=2)
+    labsupport(*command, "--include", "lessons/week1", "lessons/how.md")
+    assert "will not see the image no such.png" in labsupport(*command)
+    assert {"lessons/week1/data.csv", "lessons/how.md"} < edition.read_manifest(tmp_path / "edition").keys()
+
+
 @pytest.mark.parametrize("seed", range(6))
 def test_over_a_term_learners_get_only_what_is_harmless_or_was_named(course, hand_out, seed):  # noqa: F811
     generator = random.Random(seed)
