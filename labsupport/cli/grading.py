@@ -113,7 +113,7 @@ def _add_correction_options(parser: argparse.ArgumentParser) -> None:
     add("--replace", action="store_true", help=words)
     words = "regrade this learner, ignoring earlier results; may be repeated"
     add("--learner", action="append", default=[], dest="once_more", metavar="NAME", help=words)
-    add("--regrade", action="store_true", help="regrade the answers that another version of the course has graded")
+    add("--regrade", action="store_true", help="regrade the answers judged before the course or your tests changed")
 
 
 def _add_policy_options(parser: argparse.ArgumentParser) -> None:

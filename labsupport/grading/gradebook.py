@@ -172,7 +172,7 @@ class Gradebook:
         self._warnings = [*filed.warnings, *self.changes.warnings, *totals.warnings(self.policy)]
         if outdated := self.verdicts.count_outdated(self.to_judge(filed, filed.owners)):
             self._warnings.append(
-                f"Another version of the course, whose checks may differ, judged {outdated} of the answers. "
+                f"The course or your tests have changed since the grader judged {outdated} of the answers. "
                 "Those verdicts were kept. To judge them again, add --regrade."
             )
         papers: dict[Owner, list[Paper]] = collections.defaultdict(list)
@@ -439,6 +439,7 @@ class Gradebook:
             review=reasons,
             reopened=rivals[0].reopened if rivals else (),
             is_settled=paper.is_settled and not others and not unreadable,
+            others=tuple(other for _, other in others),
         )
 
     def _paper(self, assignment: Assignment, one: Notebook, folder: Folder, work: Work) -> Paper:

@@ -57,6 +57,10 @@ PHRASES = {
     "changes": Phrase("changes.csv", "a decision"),
     "a_line": Phrase("a line of changes.csv", "a decision"),
     "withdraw": Phrase("delete or change that line", "undo that"),
+    "settle_mark": Phrase(
+        "delete or change your mark in changes.csv, or keep it with --accept LEARNER",
+        "empty or change your mark, or select Accept to keep it",
+    ),
     "in_changes": Phrase(" in changes.csv", ""),
     "or_changes": Phrase(" or changes.csv", " or your decision"),
     "how_to_keep": Phrase("; to keep it, add {points:g} points in changes.csv", ""),
@@ -144,6 +148,7 @@ class Kind(enum.Enum):
         "the answers for {name} earn more than when you added {points:g} points{in_changes}, which makes {score}; "
         "{withdraw} if it is no longer needed"
     )
+    OUTGROWN = "the answer to {scope} now earns {earned:g}, which is more than your mark of {mark:g}; {settle_mark}"
     KEEP_LMS_MARK = "{conflict}{how_to_keep}"
 
 

@@ -33,6 +33,7 @@ class HoldReason(enum.Enum):
 
     LOWERED = "it is lower than its last export"
     STACKED = "added points would stack on a better verdict"
+    OUTGROWN = "an answer now earns more than the instructor's mark"
     OVERWRITES = "it would replace a mark that was entered in the LMS"
     DEADLINE = "the LMS has another deadline"
 
@@ -149,6 +150,7 @@ class Paper:
         is_settled: Whether it is final without a change, because an earlier release had already exported it.
         submitted, due: The time of the submission that counts, and the learner's deadline.
         version: The `HandIn.work` of the submission that counts.
+        others: The results of the versions that do not count.
     """
 
     lesson: Assignment
@@ -169,6 +171,7 @@ class Paper:
     due: datetime.datetime | None = None
     version: str = ""
     lapsed: tuple[Lapsed, ...] = ()
+    others: tuple[Paper, ...] = ()
 
     @property
     def has_work(self) -> bool:

@@ -9,11 +9,13 @@ import contextlib
 import dataclasses
 import datetime
 import itertools
+import json
 import math
 import shutil
 import tempfile
 from pathlib import Path
 from typing import NamedTuple
+from unittest import mock
 
 import pytest
 import tomlkit
@@ -21,9 +23,13 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
+from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.reports import pages
-from tests.grading import crashes, model_lms
+from labsupport.grading.results import HoldReason
+from labsupport.node.verdict import Outcome, Verdict
+from tests.grading import crashes, downloads, model_lms
 from tests.grading.downloads import FIRST, SECOND, notebook, run, zipped
+from tests.grading.review.serving import Review
 
 LEARNERS = ("ann", "bob", "cyd")
 PARTNER = {"ann": "bob", "bob": "ann"}
@@ -449,6 +455,124 @@ class Week(RuleBasedStateMachine):
         for name in set(LEARNERS) - {*self.typed_marks, *self.typed_comments} if self.is_moodle else ():
             start = f"{self.remarks[name].replace('`', '')} 00.1 {self.earned[name] - 3}/2".split()
             assert model_lms.displayed(self.lms.grades[name].comment).split()[: len(start)] == start
+
+
+class Corrections(RuleBasedStateMachine):
+    """One assignment, whose tests the instructor corrects before and after marking answers.
+
+    A mark takes points away only if the instructor gave or accepted it while the answer earned them, and it waits for
+    no other regrade. Each answer has a flaw of its own, which the present tests pass, fail or cannot judge.
+    """
+
+    WORTH = (("00.1", 2), ("00.2", 3))
+    ANSWERS = tuple(itertools.product(["ann", "bob"], dict(WORTH)))
+
+    def __init__(self):
+        super().__init__()
+        self.directory = tempfile.TemporaryDirectory()
+        self.folder = Path(self.directory.name)
+        self.numbers = itertools.count(1)
+        self.outcomes = dict(
+            zip(self.ANSWERS, [Outcome.FAIL, Outcome.UNKNOWN, Outcome.FAIL, Outcome.PASS], strict=True)
+        )
+        self.marks = {}
+        self.unseen = set()
+        self.course = "first"
+        (self.folder / "out").mkdir()
+        (self.folder / "out" / "term.toml").write_text(f"late_percent = 20\n{POLICY}")
+        self.grade({File(name, "00", "", hours).name: self.notebook(name) for name, hours in (("ann", 0), ("bob", 1))})
+
+    def teardown(self):
+        self.directory.cleanup()
+
+    def notebook(self, name):
+        whole = json.loads(notebook(FIRST))
+        answers = [cell for cell in whole["cells"] if "exercise" in cell["metadata"]["tags"]]
+        for cell, (exercise, _) in zip(answers, self.WORTH, strict=True):
+            cell["source"] = "".join(cell["source"]) + f"\nFLAW = '{name} {exercise}'\n"
+        return json.dumps(whole).encode()
+
+    def earned(self, answer):
+        return dict(self.WORTH)[answer[1]] if self.outcomes[answer] is Outcome.PASS else 0
+
+    def judgment(self, exercise, code):
+        own = (self.outcomes[name, exercise] for name in PARTNER if f"{name} {exercise}" in str(code.parts))
+        return Judgment(Verdict(exercise, next(own, Outcome.PASS), "a summary"))  # The reference has no flaw.
+
+    def grade(self, files, *flags, changes=""):
+        with mock.patch.multiple(downloads, _judgment=self.judgment, COURSE=self.course):
+            done = run(self.folder, files, *flags, place="" if files else None, changes=changes)
+        for learner in done.results.learners:
+            own = [one for one in self.ANSWERS if one[0] == learner.name]
+            [paper] = learner.papers
+            if any(self.outcomes[one] is Outcome.UNKNOWN and one not in self.marks for one in own):
+                assert not paper.is_final
+                continue
+            if "--accept" in flags:
+                self.unseen -= set(own)
+            asked = [hold.message.values["scope"] for hold in paper.holds if hold.reason is HoldReason.OUTGROWN]
+            assert asked == [one[1] for one in own if one in self.unseen], done.printed
+            points = sum(self.marks.get(one, self.earned(one)) for one in own) * (0.8 if learner.name == "bob" else 1)
+            assert paper.points == pytest.approx(points, abs=0.006)
+            assert (learner.name in done.canvas()) == (not paper.holds)
+
+    @contextlib.contextmanager
+    def review(self):
+        with mock.patch.object(downloads, "COURSE", self.course):
+            yield Review(self.folder / "out")
+
+    @rule(answer=st.sampled_from(ANSWERS), share=st.sampled_from([0.5, 0, 1, None]), in_review=st.booleans())
+    def mark(self, answer, share, in_review):
+        """A mark in the review reaches the ledger only with the next run, which may be a regrade."""
+        before = self.marks.pop(answer, None)
+        if share is not None:
+            self.marks[answer] = round(dict(self.WORTH)[answer[1]] * share + (share < 1) * next(self.numbers) / 100, 2)
+        if before == self.marks.get(answer):
+            return
+        self.unseen.discard(answer)
+        if in_review:
+            with self.review() as review:
+                review.decide(answer[0], {f"mark-{answer[1]}": str(self.marks.get(answer, ""))})
+        else:
+            lines = [f"{name},{exercise},{mark}" for (name, exercise), mark in self.marks.items()]
+            self.grade({}, changes="\n".join(["learner,lesson,mark", *lines]))
+
+    @rule(answer=st.sampled_from(ANSWERS))
+    def correct_a_test(self, answer):
+        self.outcomes[answer] = Outcome.FAIL if self.outcomes[answer] is Outcome.PASS else Outcome.PASS
+        self.unseen.discard(answer)
+        if self.earned(answer) > self.marks.get(answer, math.inf):
+            self.unseen.add(answer)
+        self.course = f"version {next(self.numbers)}"
+        self.grade({}, "--regrade", "--learner", answer[0])  # Otherwise a marked answer without a verdict stays.
+
+    @rule(answer=st.sampled_from(ANSWERS), in_review=st.booleans())
+    def mark_and_then_correct_the_test(self, answer, in_review):
+        self.mark(answer, 0.5, in_review)
+        self.correct_a_test(answer)
+
+    @rule()
+    def regrade_after_an_update(self):
+        self.course = f"version {next(self.numbers)}"
+        self.grade({}, "--regrade")
+
+    @rule()
+    def accept_all(self):
+        self.grade({}, "--accept")
+
+    @rule(name=st.sampled_from(["ann", "bob"]))
+    def accept_in_the_review(self, name):
+        with self.review() as review:
+            if 'name="accept"' in review.page("mark", learner=name, assignment="00"):
+                review.decide(name, {"accept": "on"})
+                self.unseen = {one for one in self.unseen if one[0] != name}
+        self.grade({})
+
+
+@pytest.mark.usefixtures("small_course")
+@pytest.mark.parametrize("terms", [8, pytest.param(80, marks=pytest.mark.long)])
+def test_a_regrade_never_turns_a_mark_into_a_penalty_without_a_question(terms):
+    play(Corrections, terms, steps=14)
 
 
 @pytest.mark.parametrize(

@@ -116,7 +116,7 @@ def test_pack_names_the_question_and_the_line_of_a_syntax_error_once(course, tmp
 def test_an_open_review_follows_a_corrected_question(tmp_path):
     course = tmp_path / "own"
     solved = course / "solutions" / NAME
-    outdated = "Another version of the course"
+    outdated = "The course or your tests have changed"
     save(solved, [MAJORITY, code(f"{MAJORITY_TESTS}\n{hidden('assert majority(7) == 4')}", "points-2")])
     labsupport("release", "--extra", course)
     submit(tmp_path, course, {"ada": {"60.1": MAJORITY}})

@@ -171,8 +171,8 @@ class RemotePool(contextlib.AbstractContextManager["RemotePool"]):
         if self._refused:
             return SetupError(
                 f"The workers have another version of the course: {', '.join(sorted(map(str, self._refused)))}.",
-                cause=f"their labsupport/, lessons/idl/ or pyproject.toml differs from that of the {self._peer}",
-                do=f"update all machines to the same commit and restart the workers; {RESUME}",
+                cause=f"labsupport/, lessons/idl/, pyproject.toml or your tests differ from those of the {self._peer}",
+                do=f"give all machines the same commit and the same tests, and restart the workers; {RESUME}",
             )
         return ServiceError(
             f"No grading worker is connected to {self._servers.broker}.",

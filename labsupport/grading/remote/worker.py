@@ -112,7 +112,7 @@ class Worker:
             for peer in others - self._other_graders:
                 _say(
                     f"The {peer} refuses this worker, which has another version of the course ({self._peer.course}). "
-                    "Update both machines to the same commit, and restart the worker."
+                    "Give both machines the same commit and the same tests, and restart the worker."
                 )
             self._other_graders = others
 

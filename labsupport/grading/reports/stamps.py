@@ -18,7 +18,7 @@ from labsupport.node.verdict import Verdict
 
 FILE_NAME = "record/reports.json"
 # These fields of a `Paper` are hashed separately, or appear only on the class page.
-NESTED = ("lesson", "marks", "parts", "files", "submissions", "change")
+NESTED = ("lesson", "marks", "parts", "files", "submissions", "change", "others")
 _PAPER_FIELDS = operator.attrgetter(*sorted(Paper.__dataclass_fields__.keys() - NESTED))
 _VERDICT_FIELDS = operator.attrgetter(
     *sorted(Verdict.__dataclass_fields__.keys() - {"outcome", "cause", "trace", "summary", "stages", "runs_passed"})

@@ -87,9 +87,8 @@ class Item:
         marks = [mark for mark in paper.marks if mark.exercise.id == exercise and not mark.is_by_hand]
         found += [mark.open for mark in marks if mark.open in paper.open]
         found += [reason for reason in paper.open if kind_of(reason) is Kind.OTHER_VERSION]
-        found += [
-            reason for reason in paper.open if isinstance(reason, Reason) and reason.values.get("scope") == exercise
-        ]
+        reasons = dict.fromkeys([*paper.open, *(hold.message for hold in paper.holds)])
+        found += [one for one in reasons if isinstance(one, Reason) and one.values.get("scope") == exercise]
         return found
 
     def parts(self, exercise: str) -> tuple[Part, ...]:

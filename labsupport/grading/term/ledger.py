@@ -2,7 +2,8 @@
 
 The ledger never contributes points. It decides only whether a mark may be exported: one that is lower than its last
 export, or that would overwrite a mark which was entered in the LMS, waits until the instructor accepts it. So does
-one whose added points would stack on a better verdict, and one kept from the LMS whose late penalty falls.
+one whose added points would stack on a better verdict, one in which an answer has come to earn more than the
+instructor's mark for it, and one kept from the LMS whose late penalty falls.
 
 The ledger is saved before any export is written, so no mark can reach the LMS without being recorded here.
 """
@@ -12,7 +13,7 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
@@ -27,7 +28,7 @@ from labsupport.grading.reasons import Kind, Reason, joined
 from labsupport.grading.reports import comments
 from labsupport.grading.reports.comments import Comment
 from labsupport.grading.reports.upload import LmsMark
-from labsupport.grading.results import NO_MARK, Change, Hold, HoldReason, Paper, Results
+from labsupport.grading.results import NO_MARK, Change, Hold, HoldReason, Mark, Paper, Results
 from labsupport.grading.term.anonymous import is_anonymous
 from labsupport.grading.term.downloads import RECORD
 from labsupport.grading.term.selection import Selection
@@ -91,6 +92,8 @@ class Row:
         offered_at: The `moodle.last_modified` of its latest worksheet, or None if that was not recorded.
         offered: Hashes of the different rows that were exported with that time.
         is_kept: Whether the instructor has added points to make it equal to a mark that was entered in the LMS.
+        other_verdicts: The `verdicts` of each version that did not count, by its work.
+        outgrown: The instructor's marks that wait because their answers have come to earn more, by exercise.
     """
 
     shown: str = NO_MARK
@@ -113,6 +116,8 @@ class Row:
     offered_at: str | None = None
     offered: tuple[str, ...] = ()
     is_kept: bool = False
+    other_verdicts: dict[str, dict[str, float]] = dataclasses.field(default_factory=dict)
+    outgrown: dict[str, float] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass
@@ -134,6 +139,7 @@ class Ledger:
             its present names. `recall` moves them into `rows`.
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
+        misplaced: The submission's ID and the exercise of each answer that `term.misplaced` has sent to the queue.
     """
 
     rows: dict[str, dict[str, Row]] = dataclasses.field(default_factory=dict)
@@ -151,6 +157,7 @@ class Ledger:
     consents: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
     has_deliveries: bool = False
+    misplaced: tuple[str, ...] = ()
 
     @classmethod
     def read(cls, out: Path) -> Ledger | None:
@@ -348,6 +355,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         offered_at=old.offered_at,
         offered=old.offered,
         is_kept=paper.change.points > 0 and (old.is_kept or (is_shown and bool(old.lms_conflict))),
+        other_verdicts=_other_verdicts(paper),
     )
     why = _why(old, new, paper, edits)
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.
@@ -359,12 +367,15 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
     # The points that keep a mark from the LMS may have made up for the penalty.
     has_risen |= new.work == old.work and new.late_percent < old.late_percent and new.is_kept
     is_stacked = paper.adjustment > 0 and not is_decided and (has_risen or old.is_stacked)
+    newly_outgrown = _newly_outgrown(old, new, paper)
+    outgrown = old.outgrown | newly_outgrown
     if not paper.is_final:
-        new = dataclasses.replace(new, is_stacked=is_stacked)
+        new = dataclasses.replace(new, is_stacked=is_stacked, outgrown=outgrown)
         return _Step(new, (), next(iter(paper.open), why or "the gradebook export shows EX"))
     is_accepted = is_forced
     if paper.change.accepted == score.points != old.accepted:
-        is_accepted = True
+        # A regrade can leave the score as it was accepted, and yet raise a question that the instructor has not seen.
+        is_accepted |= not (old.waiting and newly_outgrown and not edits)
         new = dataclasses.replace(new, accepted=score.points)
     if lms and is_shown and not old.is_superseded and not any(_shows(lms, one, paper) for one in old.exported):
         is_accepted = True  # A person has entered this very mark in the LMS.
@@ -377,6 +388,9 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         holds.append(Hold(HoldReason.LOWERED, message))
     if is_stacked:
         holds.append(_stacked(paper, score))
+    # Only a decision on the exercise itself ends this, because a regrade often comes while other answers are unmarked.
+    capped = {one.exercise.id: one for _, one in _deductions(paper) if one.change.mark == outgrown.get(one.exercise.id)}
+    holds += map(_outgrown, capped.values())
     if lms and lms.text not in old.overwritten and not _is_ours(lms, paper, old, score):
         if is_forced or ((is_accepted or is_decided) and lms.text == old.lms_conflict):
             new = dataclasses.replace(new, overwritten=(*old.overwritten, lms.text))
@@ -387,15 +401,49 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
             new = dataclasses.replace(new, lms_conflict=lms.text)
             is_accepted = False
     if holds and not is_accepted:
-        new = dataclasses.replace(new, shown=f"{score} (waiting)", waiting=cause, is_stacked=is_stacked)
+        outgrown = {exercise: outgrown[exercise] for exercise in capped}
+        new = records.replace(new, shown=f"{score} (waiting)", waiting=cause, is_stacked=is_stacked, outgrown=outgrown)
         return _Step(new, tuple(holds), cause)
     if old.waiting and not why:
-        cause = "you accepted it" if is_accepted and not is_shown else "the mark in the LMS no longer differs"
+        cause = (
+            "you accepted it" if is_accepted and (capped or not is_shown) else "the mark in the LMS no longer differs"
+        )
     if lms and old.exported == (score,) and lms.text not in new.overwritten:
         is_shown = is_shown or _is_deducted(lms, paper, old)
     is_in_lms = is_shown and not old.is_superseded
     exported = (*(one for one in old.exported if one != score), score)
     return _Step(records.replace(new, exported=exported, is_in_lms=is_in_lms, is_superseded=not is_in_lms), (), cause)
+
+
+def _other_verdicts(paper: Paper) -> dict[str, dict[str, float]]:
+    found: dict[str, dict[str, float]] = {}
+    for other in (other for part in paper.parts or (paper,) for other in part.others):
+        found.setdefault(other.version, {}).update((mark.exercise.id, mark.earned) for mark in other.marks)
+    return found
+
+
+def _deductions(paper: Paper) -> Iterator[tuple[str, Mark]]:
+    """Yield each answer that earns more than the mark which was given for it, with the work of its version."""
+    for version in (one for part in paper.parts or (paper,) for one in (*part.others, part)):
+        for mark in version.marks:
+            if mark.awarded < mark.earned and not (mark.change.is_limit or mark.is_excused):
+                yield version.version, mark
+
+
+def _newly_outgrown(old: Row, new: Row, paper: Paper) -> dict[str, float]:
+    """Return the instructor's marks whose answers earn more than the mark, and more than in the previous row."""
+    counted = old.counted or (new.counted if new.work == old.work else ())  # Earlier releases did not record it.
+    found = {}
+    for work, mark in _deductions(paper):
+        before = (old.verdicts if work in counted else {}) | old.other_verdicts.get(work, {})
+        if mark.earned > before.get(mark.exercise.id, mark.earned):
+            found[mark.exercise.id] = mark.change.mark or 0
+    return found
+
+
+def _outgrown(mark: Mark) -> Hold:
+    message = Reason(Kind.OUTGROWN, scope=mark.exercise.id, earned=mark.earned, mark=mark.awarded)
+    return Hold(HoldReason.OUTGROWN, message)
 
 
 def _after_upload(row: Row, lms: LmsMark, paper: Paper) -> Row:
