@@ -17,7 +17,7 @@ from labsupport import statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
-from labsupport.grading.assembly.notebooks import Cell, parse, read
+from labsupport.grading.assembly.notebooks import Cell, Neighbor, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
@@ -57,6 +57,7 @@ class Assembled:
         too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
         is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
+        beside: The new or edited cells beside a written question. See `term.misplaced`.
     """
 
     exercise: str
@@ -78,6 +79,7 @@ class Assembled:
     too_new: str = ""
     is_begun: bool = False
     is_written: bool = False
+    beside: tuple[Neighbor, ...] = ()
 
     @property
     def has_work(self) -> bool:

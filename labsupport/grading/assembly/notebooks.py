@@ -95,12 +95,21 @@ class Cell:
         return self.grade_id or self.id
 
 
+class Neighbor(NamedTuple):
+    """A cell of any type, as a reader sees it."""
+
+    id: str
+    source: str
+    is_code: bool
+
+
 class Document(NamedTuple):
     """A parsed notebook: its code cells, warnings about the file, and any stated versions of its format and Python.
 
     Attributes:
         texts: The ID and the source of each Markdown cell.
         prose: Its Markdown and raw cells, with their text as the source, and the code that the instructor marks.
+        in_order: All its cells, for finding the neighbors of a written answer.
     """
 
     cells: list[Cell]
@@ -109,6 +118,7 @@ class Document(NamedTuple):
     python: str = ""
     texts: tuple[tuple[str, str], ...] = ()
     prose: tuple[Cell, ...] = ()
+    in_order: tuple[Neighbor, ...] = ()
 
 
 def refuse_if_too_large(size: int) -> None:
@@ -172,7 +182,11 @@ def parse(data: bytes) -> Document:
         for cell in map(_dictionary, cells)
         if cell.get("cell_type") in ("markdown", "raw") or WRITTEN_ANSWER in _tags(cell)
     )
-    return Document(found, odd, stamp, python[0] if python else "", texts, prose)
+    in_order = tuple(
+        Neighbor(_text(cell.get("id")), _lines(cell.get("source")), cell.get("cell_type") == "code")
+        for cell in map(_dictionary, cells)
+    )
+    return Document(found, odd, stamp, python[0] if python else "", texts, prose, in_order)
 
 
 def _stamp(whole: dict[str, Any]) -> int | None:

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.assembly.notebooks import Cell
+from labsupport.grading.assembly.notebooks import Cell, Document, Neighbor
 from labsupport.node.verdict import Outcome
-from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
+from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER, fenced
 from labsupport.publish.navigation import NEXT_CELL
 from labsupport.questions.question import BY_HAND, Question, is_written
 
 MAX_LENGTH = 20_000
 CUT = "\n[The rest is in the submitted file.]"
 ADDED_BY_EDITION = (HANDED_OUT, NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start like this.
+MAX_NEIGHBORS = 10  # At most this many cells are read on each side of a question.
+BLANK = "the cell has not been filled in"
 NO_CELL = "its cell is missing; if the notebook predates this question, the mark EX waives it"
 
 
@@ -53,21 +55,60 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
     return tuple(WrittenAnswer(given[index].id, _question(given, index), _joined(own)) for index, own in texts.items())
 
 
-def to_mark(pristine: Pristine, submitted: Sequence[Cell]) -> Iterator[Assembled]:
-    """Yield the written answers that earn points. Only an untouched placeholder gets 0 without the instructor."""
+def to_mark(pristine: Pristine, document: Document, tested: Sequence[Assembled]) -> Iterator[Assembled]:
+    """Yield the written answers that earn points. Only an untouched placeholder can get 0 without the instructor.
+
+    Args:
+        tested: The notebook's answers to the questions with tests.
+    """
+    submitted = document.prose
     texts = {one.cell: one.text for one in written_answers(pristine.prose, submitted)}
     present = {cell.id for cell in submitted}
     placeholders = {cell.id for cell in pristine.prose if TEXT_STUB in cell.source or CODE_STUB in cell.source}
     for one in pristine.lesson.exercises:
         if not (isinstance(one, Question) and is_written(one)):
             continue
+        beside = _beside(one.cell, pristine, document.in_order, [answer.code for answer in tested])
         if text := texts.get(one.cell):
-            yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True)
+            yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True, beside=beside)
         elif one.cell in present & placeholders:
-            yield Assembled(one.id, missing="the cell has not been filled in")
+            yield Assembled(one.id, missing=BLANK, beside=beside)
         else:
             problems = () if one.cell in present else (NO_CELL,)
             yield Assembled(one.id, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=problems)
+
+
+def _beside(name: str, pristine: Pristine, cells: Sequence[Neighbor], answers: Collection[str]) -> tuple[Neighbor, ...]:
+    """Return the new and edited cells on both sides of a question's cell, up to the nearest cell of the lesson.
+
+    Empty cells and other questions' answers are left out. `answers` is the code of the questions with tests.
+    """
+    cells = [cell for cell in cells if cell.source.strip() and not cell.id.startswith(ADDED_BY_EDITION)]
+    place = next((index for index, cell in enumerate(cells) if cell.id == name), None)
+    if place is None:
+        return ()
+    given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
+    unchanged = {cell.source.strip() for cell in given.values()}
+
+    def walk(side: Sequence[Neighbor], is_above: bool) -> list[Neighbor]:
+        found: list[Neighbor] = []
+        for cell in side[:MAX_NEIGHBORS]:
+            tags = given[cell.id].tags if cell.id in given else frozenset()
+            is_answer = cell.is_code and any(f"\n{cell.source.strip()}\n" in f"\n{code}\n" for code in answers)
+            if not (is_answer or tags & {"exercise", "check", WRITTEN_ANSWER} or cell.source.strip() in unchanged):
+                found.append(cell._replace(source=_joined([cell.source.strip()])))
+            if is_above and WRITTEN_ANSWER in tags:  # The text below that cell is its answer.
+                return [one for one in found if one.is_code]
+            if cell.id in given:
+                break
+        return found
+
+    return (*reversed(walk(cells[:place][::-1], is_above=True)), *walk(cells[place + 1 :], is_above=False))
+
+
+def as_text(cells: Sequence[Neighbor]) -> str:
+    """Return cells as the Markdown of one answer."""
+    return _joined([fenced(cell.source, "python") if cell.is_code else cell.source for cell in cells])
 
 
 def _prompt(cell: Cell) -> str:

@@ -273,7 +273,7 @@ class Reader:
         answers = [editions.with_waiver(answer, pristine, cells, document.texts) for answer in pristine.assemble(cells)]
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
         answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
-        by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document.prose))}
+        by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document, answers))}
         answers = [by_id[one.id] for one in pristine.lesson.exercises]
         notebook = _parsed(name, data, pristine, answers, document.warnings)
         notebook = dataclasses.replace(notebook, written_answers=written_answers(pristine.prose, document.prose))

@@ -23,7 +23,7 @@ from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reports import canvas, moodle, summary
 from labsupport.grading.reports.upload import Deliveries, LmsMark, some
 from labsupport.grading.results import Paper, Results
-from labsupport.grading.term import anonymous, deadlines, deliveries, earlier, extensions, submitted
+from labsupport.grading.term import anonymous, deadlines, deliveries, earlier, extensions, misplaced, submitted
 from labsupport.grading.term.class_lists import ClassLists, name_of
 from labsupport.grading.term.downloads import Download, Downloads
 from labsupport.grading.term.filing import Filing
@@ -360,7 +360,7 @@ class Term:
         filed = self._with_tables(filed)
         self._certain = filing.certain
         self.recall(filed)
-        return filed
+        return misplaced.queued(filed, self.ledger, self.in_focus if self._options.regrade else ())
 
     def recall(self, filed: Filed) -> None:
         """Relate the work to the previous results, and to the options that name marks."""

@@ -1,0 +1,87 @@
+"""Send a blank written answer to the instructor if a new or edited cell stands beside it.
+
+One notebook cannot show whether the learner edited a cell, or the instructor reworded it after the handout. So a cell
+counts as handed out if another learner, who did answer the question, has it too.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Collection, Iterator, Mapping
+
+from labsupport.grading.assembly import written
+from labsupport.grading.assembly.notebooks import Neighbor
+from labsupport.grading.collect import Notebook
+from labsupport.grading.gradebook import Filed, Folder
+from labsupport.grading.intake.submissions import Owner
+from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reports.upload import some
+from labsupport.grading.term.ledger import Ledger, Row
+from labsupport.node.verdict import Outcome
+from labsupport.questions.question import BY_HAND, Question
+
+NOTE = "the answer's cell was not filled in, so the new or edited cells beside it are shown"
+KEPT = (
+    "These learners left {exercise} blank, but have a new or edited cell beside it: {learners}. "
+    "Their marks were already exported, and were kept. To read those cells in the review, add --regrade."
+)
+
+
+def queued(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> Filed:
+    """Return `filed` with such cells as the answers, and note those in `ledger`, so that they stay answers.
+
+    Args:
+        regraded: The exercises for which even an exported 0 is reopened.
+    """
+    keys = set(ledger.misplaced)
+    kept = collections.defaultdict(set)
+    for assignment, folders in filed.folders:
+        found = list(_misplaced(assignment, folders))
+        for owner, folder, index, question, _ in found:
+            file = folder.submissions[index].hand_in
+            row = ledger.rows.get(owner.name, {}).get(assignment.name, Row())
+            if question.id in regraded or not (row.exported and file.work in row.work):
+                keys.add(f"{file.id} {question.id}")
+        for owner, folder, index, question, text in found:
+            one = folder.submissions[index]
+            if isinstance(one, Notebook) and f"{one.hand_in.id} {question.id}" in keys:
+                folder.submissions[index] = _answered(one, question, text)
+            else:
+                kept[question.id].add(owner.name)
+    ledger.misplaced = tuple(sorted(keys))
+    warnings = [KEPT.format(exercise=exercise, learners=some(sorted(names))) for exercise, names in kept.items()]
+    return dataclasses.replace(filed, warnings=[*filed.warnings, *warnings])
+
+
+def _misplaced(
+    assignment: Assignment, folders: Mapping[Owner, Folder]
+) -> Iterator[tuple[Owner, Folder, int, Question, str]]:
+    """Yield each blank answer's owner, folder, index among the submissions and question, and the text beside it."""
+    questions = {one.id: one for one in assignment.exercises if isinstance(one, Question)}
+    blank = []
+    answered_by: dict[tuple[str, Neighbor], set[Owner]] = collections.defaultdict(set)
+    for owner, folder in folders.items():
+        for index, one in enumerate(folder.submissions):
+            for answer in one.exercises if isinstance(one, Notebook) else ():
+                if answer.missing == written.BLANK and answer.exercise in questions:
+                    blank.append((owner, folder, index, answer))
+                elif answer.is_written:
+                    for cell in answer.beside:
+                        answered_by[answer.exercise, cell].add(one.hand_in.owner)
+    for owner, folder, index, answer in blank:
+        if cells := [cell for cell in answer.beside if answered_by[answer.exercise, cell] <= {owner}]:
+            yield owner, folder, index, questions[answer.exercise], written.as_text(cells)
+
+
+def _answered(one: Notebook, question: Question, text: str) -> Notebook:
+    answers = [
+        dataclasses.replace(
+            each, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=(NOTE,), is_written=True
+        )
+        if each.exercise == question.id
+        else each
+        for each in one.exercises
+    ]
+    texts = tuple(each._replace(text=text) if each.cell == question.cell else each for each in one.written_answers)
+    return dataclasses.replace(one, exercises=answers, written_answers=texts)

@@ -1,0 +1,116 @@
+"""A blank written answer goes to the queue if a new or edited cell stands beside it. All cells are model-written."""
+
+import json
+
+import nbformat
+import pytest
+
+from tests.grading.review.serving import fields, request, served
+from tests.questions.authoring import (
+    MAJORITY,
+    MAJORITY_TESTS,
+    NAME,
+    answered,
+    code,
+    grade,
+    labsupport,
+    save,
+    solution,
+    text,
+)
+
+MINE = "Retries add load."
+WHY = "Why do clients back off?"
+
+
+def named(name, cell):
+    return nbformat.from_dict(cell | {"id": name})
+
+
+def insert(cell, above):
+    return lambda cells: cells.insert([one.id for one in cells].index(above), cell)
+
+
+def edit(name, source):
+    return lambda cells: next(one for one in cells if one.id == name).update(source=source)
+
+
+# Each learner's edits, and the written questions that then need a mark. The last three cells are questions.
+LEARNERS = {
+    "code below": ([insert(code(f"# {MINE}"), "when")], ["60.2", "60.3"]),
+    "text above": ([insert(text(MINE), "why")], ["60.2"]),
+    "past an empty cell": ([insert(code(MINE), "why"), insert(code(" \n"), "why")], ["60.2"]),
+    "in the question": ([edit("question", f"{WHY}\n\n{MINE}")], ["60.2"]),
+    "over the question": ([edit("question", MINE)], ["60.2"]),
+    "code at the end": ([lambda cells: cells.append(code(MINE))], ["60.4"]),
+    "next answer": ([edit("when", f"When?\n{MINE}")], ["60.3"]),
+    "answer below": ([insert(text(MINE), "when")], ["60.2"]),
+    "blank": ([], []),
+    "empty cells": ([insert(code(""), "why"), insert(text("\n"), "when")], []),
+    "scratch elsewhere": ([insert(code("majority(9)"), "question")], []),
+    "copy of the question": ([insert(text(WHY), "why")], []),
+    "code answer": ([edit("60-1", MAJORITY), lambda cells: cells.append(code(MAJORITY))], []),
+}
+
+
+@pytest.fixture(scope="module")
+def course(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("our-course")
+    prompts = {"why": "", "when": "When?\n", "how": "How?\n"}
+    questions = [named(name, text(prompt + solution("Ours"), "points-2")) for name, prompt in prompts.items()]
+    cells = [named("60-1", code(MAJORITY)), MAJORITY_TESTS, named("question", text(WHY)), *questions]
+    save(folder / "solutions" / NAME, cells)
+    labsupport("release", "--extra", folder)
+    return folder
+
+
+def submit(folder, course, learners):
+    for name, edits in learners.items():
+        cells = answered(course / "lessons" / NAME, {})
+        for change in edits:
+            change(cells)
+        save(folder / "class" / name / NAME, cells)
+
+
+def to_mark(results):
+    return {name: [key for key, one in own.items() if one["verdict"] == "unknown"] for name, own in results.items()}
+
+
+def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp_path):
+    submit(tmp_path, course, {name: edits for name, (edits, _) in LEARNERS.items()})
+    assert to_mark(grade(tmp_path, course, status=1)) == {name: queued for name, (_, queued) in LEARNERS.items()}
+    with served(tmp_path / "out") as (url, _):
+        for name in (name for name, (_, queued) in LEARNERS.items() if queued):
+            assert MINE in request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1], name
+
+
+def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):
+    handed_out = edit("question", "Why would a client wait before it retries?")
+    learners = {
+        "ada": [handed_out, edit("why", MINE)],
+        "ben": [handed_out],
+        "cy": [edit("question", f"Why would a client wait before it retries? {MINE}")],
+        "di": [],
+    }
+    submit(tmp_path, course, learners)
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.2"], "ben": [], "cy": ["60.2"], "di": []}
+
+
+def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
+    out = tmp_path / "out"
+    submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
+    grade(tmp_path, course, status=1)
+    # This makes the ledger of a release that has exported the 0.
+    ledger = json.loads((out / "record/ledger.json").read_text())
+    del ledger["misplaced"]
+    ledger["rows"]["ada"]["60"] |= {"shown": "0 of 7", "exported": [[0, 7]]}
+    (out / "record/ledger.json").write_text(json.dumps(ledger))
+    printed = labsupport("grade", "--out", out)
+    assert "No mark has changed." in printed and "left 60.2 blank, but have a new or edited cell beside it" in printed
+    labsupport("grade", "--out", out, "--regrade", status=1)
+    with served(out) as (url, _):
+        page = request(f"{url}mark?learner=ada&assignment=60")[1]
+        assert MINE in page and request(f"{url}mark", fields(page) | {"mark-60.2": "1.5"})[0] == 200
+        request(f"{url}export", {})
+    assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1.5
+    assert MINE in (out / "learners" / "ada.html").read_text("utf-8")
