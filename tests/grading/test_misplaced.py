@@ -114,3 +114,12 @@ def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
         request(f"{url}export", {})
     assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1.5
     assert MINE in (out / "learners" / "ada.html").read_text("utf-8")
+
+
+def test_the_review_shows_the_cell_of_a_resubmission_that_does_not_count_yet(course, tmp_path):
+    submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY)]})
+    grade(tmp_path, course)
+    submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
+    assert grade(tmp_path, course, status=1)["ada"]["60.1"]["points"] == 1
+    with served(tmp_path / "out") as (url, _):
+        assert MINE in request(f"{url}mark?learner=ada&assignment=60")[1]

@@ -174,7 +174,7 @@ class Desk:
             if not answer.missing and not self.verdicts.stored(notebook, answer.exercise):
                 raise LearnerError(
                     f"Some answers to {answer.exercise} have not been judged yet.",
-                    cause="grading was interrupted, or term.toml or the course has changed",
+                    cause="grading was interrupted, or term.toml, the course or your tests have changed",
                     do=f"run grade --out {self.out}, and then continue the review",
                 )
 
