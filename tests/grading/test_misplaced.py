@@ -1,6 +1,7 @@
 """A blank written answer goes to the queue if a new or edited cell stands beside it. All cells are model-written."""
 
 import json
+import shutil
 
 import nbformat
 import pytest
@@ -123,3 +124,13 @@ def test_the_review_shows_the_cell_of_a_resubmission_that_does_not_count_yet(cou
     assert grade(tmp_path, course, status=1)["ada"]["60.1"]["points"] == 1
     with served(tmp_path / "out") as (url, _):
         assert MINE in request(f"{url}mark?learner=ada&assignment=60")[1]
+
+
+def test_pack_promises_no_mark_for_a_blank_cell(course, tmp_path):
+    edition = tmp_path / "edition"
+    labsupport("release", "--extra", course, "--for-learners", edition, "--lessons", "60")
+    submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY), insert(text(MINE), "why"), insert(text(MINE), "how")]})
+    shutil.copy(tmp_path / "class" / "ada" / NAME, edition / "lessons")
+    printed = labsupport("pack", "60", cwd=edition)
+    assert "60.2 Written answer: no answer (the cell has not been filled in)" in printed
+    assert "60.3 Written answer: for your instructor to mark" in printed
