@@ -20,6 +20,7 @@ from typing import Any
 from labsupport.checks.answer import Answer, Child, ChildEnded
 from labsupport.checks.run import Decided, Run, check_failed
 from labsupport.node.verdict import Cause, Outcome, Verdict
+from labsupport.observe.child.failures import Interrupted
 from labsupport.questions import beside, planning, reading
 from labsupport.questions.events import TESTS_FILE
 from labsupport.questions.hidden import GradedAnswer
@@ -104,6 +105,8 @@ def _share_below_solutions(
     endless = {key for key in tester.endless if not any(cell.has(key) for cell in tests)}
     try:
         _require_score(Tester(secret, tester.run, endless).test(script, work, files), script, question)
+    except Interrupted:  # The verdict stands. The grader queues it, because the check has reached its time limit.
+        return 0
     except (Decided, ChildEnded) as ending:
         if _is_unknown(ending) or not secret.children[-1].has_started:
             tester.run.unknown("the answer failed, and its trial below the solutions gave no result; grade again")

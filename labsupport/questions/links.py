@@ -111,7 +111,7 @@ def link(source: str, above: Sequence[Cell], is_marked: bool, own: int | None = 
         role = Role.OWN if index == own else Role.ANSWER
         cells.append(Cell(cell.name, role, names=sorted(meant), has_effects=has_effects))
         # An import that is the answer to an earlier question must not reach the learners.
-        if imports := imports_of(cell.source, read - _defined(cell.source, is_marked) - set(cell.names)):
+        if imports := _imports(cell.source, read - _defined(cell.source, is_marked) - set(cell.names)):
             cells.append(Cell("", Role.IMPORTS, imports))
 
     used: dict[str, set[int]] = {}
@@ -145,7 +145,6 @@ def _meant(solution: str, is_effect: bool, constants: Collection[str]) -> set[st
     return changed.difference(constants) | statements.bound(solution)
 
 
-def imports_of(source: str, names: Collection[str]) -> str:
-    """Return those import statements of a cell that bind one of `names`."""
-    found = zip(statements.statements(source), nodes(source), strict=True)
+def _imports(solution: str, names: Collection[str]) -> str:
+    found = zip(statements.statements(solution), nodes(solution), strict=True)
     return "\n".join(ast.unparse(node) for one, node in found if one.is_import and not one.binds.isdisjoint(names))

@@ -7,52 +7,48 @@ so only a child does it.
 from __future__ import annotations
 
 import ast
-import dataclasses
 import re
-from collections.abc import Mapping, Sequence
-from pathlib import PurePosixPath
+from collections.abc import Collection, Mapping, Sequence
 
 from labsupport import statements
 from labsupport.checks import answer_files
 from labsupport.questions.merging import MARKED_MAGIC
-from labsupport.questions.names import Names, nodes, reads
-from labsupport.questions.script import Cell, Role
+from labsupport.questions.names import DEFINITIONS, nodes
+from labsupport.questions.script import LEARNERS, Cell, Role
+from labsupport.slicing import Position, Program
+
+REGION = re.compile(r"^.*BEGIN SOLUTION(?s:.*?)END SOLUTION", re.MULTILINE)
 
 
-@dataclasses.dataclass(frozen=True)
-class _Uses:
-    """What an answer and its tests use, directly or not.
+class _Work(Program):
+    """A notebook and its tests. What another answer does to the `given` names is no part of their definition."""
 
-    Attributes:
-        names: The names that no given cell defines.
-        undefined: Those of them that no cell defines at all.
-        words: The words in the code that they run, among which are the names of files and modules.
-    """
+    def __init__(self, cells: Sequence[Cell], tests: str, given: Collection[str]) -> None:
+        super().__init__([*(cell.source for cell in cells), tests])
+        self._given = given
+        self._others = {index for index, cell in enumerate(cells) if cell.role is Role.ANSWER}
+        for name in given:
+            self._bindings[name] = [one for one in self._bindings[name] if one.cell not in self._others]
+        self._functions = {
+            getattr(node, "name", "") for cell in cells for node in nodes(cell.source) if isinstance(node, DEFINITIONS)
+        }
 
-    names: set[str]
-    undefined: set[str]
-    words: set[str]
+    def changes(self, name: str, binding: Position, before: Position) -> list[Position]:
+        found = super().changes(name, binding, before)
+        return [one for one in found if name not in self._given or self._stores_function(one)]
 
-    @classmethod
-    def of(cls, cells: Sequence[Cell], tests: str) -> _Uses:
-        found = Names([cell.source for cell in cells])
-        own = [tests, *(cell.source for cell in cells if cell.role is Role.OWN)]
-        reached = found.reach(set().union(*map(reads, own)))
-        given = [cell.source for cell in cells if cell.role in (Role.GIVEN, Role.IMPORTS)]
-        names = reached.difference(*map(statements.bound, given))
-        undefined = names.difference(*(one.binds for one in found.statements.values()))
-        code = [ast.unparse(found.nodes[position]) for position, one in found.statements.items() if one.binds & reached]
-        return cls(names, undefined, set(re.findall(r"[\w-]+", "\n".join([*own, *code]))))
+    def _stores_function(self, position: Position) -> bool:
+        """Return whether a statement assigns or passes a function, as in ``Node.vote = vote``."""
+        parts = list(ast.walk(nodes(self.sources[position.cell])[position.statement]))
+        stored = [part.value for part in parts if isinstance(part, ast.Assign)]
+        stored += [argument for part in parts if isinstance(part, ast.Call) for argument in part.args]
+        return any(isinstance(part, ast.Name) and part.id in self._functions for part in stored)
 
-    def include(self, cell: Cell, solution: str) -> bool:
-        """Return whether they use what an answer is meant to define. The code that its starter gives is no answer."""
-        if any(PurePosixPath(path).stem in self.words for path in answer_files.written([solution])):
-            return True
-        unchanged = set(map(ast.dump, nodes(cell.source)))
-        return any(
-            one.binds & (self.undefined if one.is_import else self.names) and ast.dump(node) not in unchanged
-            for one, node in zip(statements.statements(solution), nodes(solution), strict=True)
-        )
+    def used_by(self, cells: Collection[int]) -> set[Position]:
+        """Return the statements of some cells, and those whose names they use, directly or not."""
+        pieces = self.slice((), self.end, also=[one for one in self.statements if one.cell in cells])
+        lines = {(cell, one.first) for cell, text in pieces for one in statements.statements(text)}
+        return {position for position, one in self.statements.items() if (position.cell, one.first) in lines}
 
 
 def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, str]) -> list[Cell]:
@@ -60,33 +56,55 @@ def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, st
 
     The learner's helpers and imports in such a cell still run if they are used.
     """
-    uses = _Uses.of(cells, tests)
-    replaced = {
-        cell.name: solution
-        for cell in cells
-        if cell.role is Role.ANSWER and cell.name in solutions
-        if not uses.include(cell, solution := MARKED_MAGIC.sub(r"\1", solutions[cell.name]))
-        if statements.form(solution) != statements.form(cell.source)
-    }
-    solved = set().union(*map(statements.bound, replaced.values())) - uses.names
+    asked = {name: _asked(solution) for name, solution in solutions.items()}
+    instructors = [*solutions.values(), *(cell.source for cell in cells if cell.role not in LEARNERS)]
+    given = {
+        name
+        for source in instructors
+        for one in statements.statements(source)
+        if not one.is_import
+        for name in one.binds
+    }.difference(*asked.values())
+    work = _Work(cells, tests, given)
+    used = work.used_by([len(cells), *(index for index, cell in enumerate(cells) if cell.role is Role.OWN)])
+    read = {name for one in map(work.statements.__getitem__, used) for name in one.uses_now | one.uses_later}
+    undefined = read.difference(*(one.binds for one in work.statements.values()))
+    code = "\n".join(ast.unparse(nodes(work.sources[cell])[index]) for cell, index in used)
+
     found = []
-    for cell in cells:
-        numbered = list(enumerate(statements.statements(cell.source)))
-        if cell.role is Role.ANSWER and cell.name in replaced:
-            solution = replaced[cell.name]
-            found.append(cell._replace(source=solution, left_out=()))
-            known = set(map(ast.dump, nodes(solution)))
-            is_new = [ast.dump(node) not in known for node in nodes(cell.source)]
-            helpers = {index for index, one in numbered if is_new[index] and _prepares(one, uses.names)}
-            if helpers:
-                found.append(Cell("", Role.ADDED, cell.source, [i for i, _ in numbered if i not in helpers]))
-        elif cell.role is Role.ADDED:  # It may hold the answer that a solution replaces.
-            answers = {index for index, one in numbered if one.binds & solved and not _prepares(one, uses.names)}
-            found.append(cell._replace(left_out=sorted({*cell.left_out, *answers})))
-        else:
+    replaced: set[str] = set()  # An added cell may define these names too, and must then give way to the solution.
+    for number, cell in enumerate(cells):
+        own = dict(enumerate(statements.statements(cell.source)))
+        needed = {index for index in own if Position(number, index) in used}
+        if cell.role is Role.ADDED:
+            answers = {index for index, one in own.items() if one.binds & replaced} - needed
+            cell = cell._replace(left_out=sorted({*cell.left_out, *answers})) if answers else cell
+        if cell.role is not Role.ANSWER or cell.name not in solutions:
             found.append(cell)
-    return found if replaced else list(cells)
+            continue
+        solution = MARKED_MAGIC.sub(r"\1", solutions[cell.name])
+        known = set(map(ast.dump, nodes(solution)))
+        needed = {index for index in needed if ast.dump(nodes(cell.source)[index]) not in known}
+        is_used = (
+            any((own[index].binds | own[index].changes) & asked[cell.name] for index in needed)
+            or statements.bound(solution) & undefined
+            or answer_files.needed(code, answer_files.written([solution]))
+        )
+        replaced |= set() if is_used else asked[cell.name]
+        if is_used or statements.form(solution) == statements.form(cell.source):
+            found.append(cell)
+        else:
+            found.append(cell._replace(source=solution))
+            found += [Cell("", Role.ADDED, cell.source, sorted(own.keys() - needed))] if needed else []
+    return found
 
 
-def _prepares(statement: statements.Statement, names: set[str]) -> bool:
-    return bool((statement.binds | statement.changes) & names) or statement.binds_anything
+def _asked(solution: str) -> set[str]:
+    """Return the names that a solution defines, other than its imports and what its starter gives."""
+    spans = [[solution.count("\n", 0, end) + 1 for end in region.span()] for region in REGION.finditer(solution)]
+    return {
+        name
+        for one in statements.statements(solution)
+        if not one.is_import and (not spans or any(one.first < last and one.last > first for first, last in spans))
+        for name in one.binds
+    }

@@ -58,6 +58,28 @@ SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_
             ["rows += [1, 1]", "n = len(rows)"],
             [1, "queue"],
         ),
+        (LATENCY, [([], MEDIAN, [SORTING]), SLOW], [1, "queue"]),
+        (
+            [f"{SAMPLES}\n{solution('middle = sorted(samples)[2]')}", "assert middle == 30", *LATENCY[3:]],
+            [f"{SAMPLES}\nsamples.sort()\nsamples = list(samples)\nmiddle = samples[2]", SLOW],
+            [1, "queue"],
+        ),
+        # A name that the answer defines again is not the earlier answer's.
+        (
+            [SAMPLES, solution("answer = 30"), "assert answer == 30", solution("answer = 250"), "assert answer == 250"],
+            [f"{SORTING}\nanswer = median(samples)", f"{SLOW}\nanswer = first_slow(samples)"],
+            [1, "queue"],
+        ),
+        (
+            [
+                *LATENCY[:2],
+                "result = median(samples)\nassert result == 30",
+                solution("slow = 250"),
+                "assert slow == 250",
+            ],
+            [SORTING, "result = [one for one in samples if one > 100]\nslow = result[0]"],
+            [1, "queue"],
+        ),
         # The answer keeps the imports and the helpers that the learner put into the other cell.
         (
             LATENCY,
@@ -88,6 +110,23 @@ SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_
         (
             [*QUORUM, solution("import quorum\nq = quorum.majority(5)"), "assert q == 3"],
             [MODULE.replace("+ 1", ""), "import quorum\nq = quorum.majority(5)"],
+            [0, 0],
+        ),
+        (
+            [
+                "class Node: pass",
+                solution(HALF),
+                "Node.half = half",
+                "assert half(5) == 2",
+                solution("q = 2"),
+                "assert q == 2",
+            ],
+            ["def half(n): return n", "q = Node.half(5)"],
+            [0, 0],
+        ),
+        (
+            [solution("rows = []\nrows.append(1)"), "assert rows == [1]", solution("n = len(rows)"), "assert n == 1"],
+            ["rows = []\nrows.extend([1, 1])", "n = len(rows)"],
             [0, 0],
         ),
         # The answer itself is wrong.
@@ -155,6 +194,23 @@ def test_an_earlier_test_that_hung_runs_again_with_the_solution(tmp_path, forks,
     monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
     monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 0.2)
     assert quiz.results(quiz.filled("def acquire(owner):\n    while True: pass", FREE)) == [0, "queue"]
+
+
+def test_a_trial_that_reaches_the_time_limit_leaves_the_verdict(tmp_path, forks, monkeypatch):
+    quiz = Quiz(
+        tmp_path,
+        [*LATENCY[:2], code(LATENCY[2], "points-1"), LATENCY[3], code(SCORED, grade_id="t", grade=True, points=3)],
+        forks,
+    )
+    test = trying.Tester.test
+
+    def test_until_the_limit(tester, script, work, files):
+        if "solutions" in work:
+            tester.answer.interrupted.set()
+        return test(tester, script, work, files)
+
+    monkeypatch.setattr(trying.Tester, "test", test_until_the_limit)
+    assert quiz.results(quiz.filled(SORTING, SLOW)) == [1, 2]
 
 
 def test_grade_queues_a_spoiled_server_and_shows_no_solution(tmp_path):
