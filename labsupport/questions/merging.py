@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator, Sequence
 
 from labsupport import statements
-from labsupport.questions.links import imports_of
 from labsupport.questions.names import nodes, reads
 from labsupport.questions.question import check_cell_id
 from labsupport.questions.script import ANSWERS, Cell, Role, Script, Work
@@ -48,7 +47,7 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
         if cell.role is Role.IMPORTS:
             imports.append(cell)
         elif cell.role is Role.SKIPPED:
-            cells.append(Cell("", Role.IMPORTS, imports_of(cell.source, _read_elsewhere(script, work))))
+            cells.append(Cell("", Role.GIVEN, _used_imports(cell, script, work)))
         elif cell.role not in ANSWERS:
             cells += [*imports, cell]
         latest = max((index for index, one in enumerate(own) if one.name and one.name == cell.name), default=-1)
@@ -64,12 +63,14 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
     return [*cells, *imports]
 
 
-def _read_elsewhere(script: Script, work: Sequence[Work]) -> set[str]:
-    """Return the names that the tests, or any cell that is not skipped, take from other cells."""
+def _used_imports(demonstration: Cell, script: Script, work: Sequence[Work]) -> str:
+    """Return the imports of a skipped cell that the tests, or any cell that is not skipped, may use."""
     skipped = {cell.name for cell in script.cells if cell.role is Role.SKIPPED}
     sources = [cell.source for cell in script.cells if cell.name not in skipped]
     sources += [one.source for one in work if one.name not in skipped]
-    return reads(script.tests).union(*map(reads, sources))
+    names = reads(script.tests).union(*map(reads, sources))
+    found = zip(statements.statements(demonstration.source), nodes(demonstration.source), strict=True)
+    return "\n".join(ast.unparse(node) for one, node in found if one.is_import and (one.binds & names or not one.binds))
 
 
 def _past_missing(cells: Sequence[Cell], place: int, present: set[str]) -> int:

@@ -97,13 +97,17 @@ class Released(NamedTuple):
         """Return the text of the file, which learners receive."""
         names = ("id", "title", "points", "takes", "cell", "needs", "has_servers", "has_hidden")
         sources: dict[str, int] = {}  # Most cells are above many questions, but each is stored once.
+        # These are listed apart, so that a learner with release 1.8.0 can read the file.
+        skipped = {cell.name for one in self.questions for cell in one.script.cells if cell.role is Role.SKIPPED}
         questions = []
         for one in self.questions:
-            cells = [(*cell[:2], sources.setdefault(cell.source, len(sources)), *cell[3:]) for cell in one.script.cells]
+            given = [cell._replace(role=Role.GIVEN) if cell.name in skipped else cell for cell in one.script.cells]
+            cells = [(*cell[:2], sources.setdefault(cell.source, len(sources)), *cell[3:]) for cell in given]
             script = (one.script.tests, cells, *one.script[2:])
             questions.append({name: getattr(one, name) for name in names} | {"script": script})
         shared = {name: getattr(one, name) for one in self.questions for name in ("files", "hidden_files")}
         stored = {"title": self.title, "questions": questions, "ids": self.ids, "shared": shared}
+        stored |= {"skipped": sorted(skipped)} if skipped else {}
         return json.dumps(stored | {"handed": self.handed, "sources": list(sources)}, indent=1) + "\n"
 
     def added_to(self, lesson: Lesson) -> Lesson:
@@ -120,20 +124,22 @@ def released(folder: Path) -> Released:
     try:
         stored = json.loads(path.read_bytes())
         shared = stored.get("shared", {})
-        questions = [_question(one | shared, folder, stored.get("sources")) for one in stored["questions"]]
+        questions = [_question(one | shared, folder, stored) for one in stored["questions"]]
         return Released(stored["title"], questions, dict(stored["ids"]), dict(stored.get("handed", {})))
     except (ValueError, LookupError, TypeError):
         raise LearnerError(f"{path} is damaged.", do="restore it from Git, or from the learners' edition") from None
 
 
-def _question(fields: dict[str, Any], folder: Path, sources: Sequence[str] | None) -> Question:
+def _question(fields: dict[str, Any], folder: Path, stored: Mapping[str, Any]) -> Question:
+    sources = stored.get("sources")
     tests, cells, *others = fields["script"]
     # Release 1.7.0 stored a list in the place of the seed.
     fields["skips_tests"] = sources is None or isinstance(others[3], list)
     if sources is None:
         fields["script"] = _script_of_steps(tests, cells, others[0], fields["takes"])
     else:
-        cells = [(name, role, sources[index], *rest) for name, role, index, *rest in cells]
+        roles = dict.fromkeys(stored.get("skipped", ()), Role.SKIPPED)
+        cells = [(name, roles.get(name, role), sources[index], *rest) for name, role, index, *rest in cells]
         fields["script"] = Script.from_json([tests, cells, *others])
     fields["takes"] = tuple(fields["takes"])
     fields["needs"] = tuple(fields["needs"])

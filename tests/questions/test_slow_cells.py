@@ -102,12 +102,13 @@ def test_a_tagged_demonstration_runs_in_no_check(tmp_path, forks, magic):
         ("", "def majority(n): return math.floor(n / 2) + 1", 1),
         ("", "floor = math.floor\ndef majority(n): return floor(n / 2) + 1", 1),
         ("\nimport operator\nONE = 1", "def majority(n): return operator.add(n // 2, ONE)", 1),
+        ("", "def majority(n): return floordiv(n, 2) + 1", 1),
         ("", "def majority(n): return n // 2 + STEP", 0),
     ],
 )
 def test_an_answer_keeps_the_imports_and_its_own_helpers_in_a_demonstration(tmp_path, forks, added, answer, mark):
     log = tmp_path / "runs"
-    demonstration = f"import math\nSTEP = 1\n{logging(log, 'demo')}"
+    demonstration = f"import math\nfrom operator import *\nSTEP = 1\n{logging(log, 'demo')}"
     quiz = Quiz(tmp_path, [code(demonstration, SKIP), MAJORITY, MAJORITY_TESTS], forks)
     cells = quiz.filled(answer)
     cells[1] = cells[1] | {"source": demonstration + added}
@@ -142,6 +143,8 @@ def test_release_names_a_slow_cell_until_it_is_tagged(tmp_path, capsys):
     save(tmp_path / "solutions" / NAME, [code(demonstration, SKIP), *lesson])
     assert SKIP not in labsupport("release", "--extra", tmp_path)
     lessons = tmp_path / "lessons"
+    stored = json.loads((lessons / "lab_checks/l60_quiz/questions.json").read_text())
+    assert {cell[1] for cell in stored["questions"][0]["script"][1]} == {"given", "own"}  # Release 1.8.0 knows these.
     save(lessons / NAME, answered(lessons / NAME, {"60.1": MAJORITY}))
     shutil.copy(ROOT / "lessons" / "test_exercises.py", lessons)
     done = run(ROOT, "-m", "pytest", str(lessons), "--rootdir", str(lessons), "-k", "60.1 or 60.2")
