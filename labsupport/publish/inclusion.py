@@ -29,14 +29,12 @@ class Included(NamedTuple):
     Attributes:
         kind: Why the file itself would be withheld, or None if at most its neighbor is the reason.
         overruled: A digest of the reason that the instructor has overruled, or "". Learners can read it.
-        is_remembered: Whether an earlier command named the file, and this one does not.
     """
 
     root: Path
     name: str
     kind: Kind | None
     overruled: str
-    is_remembered: bool = False
 
 
 @dataclasses.dataclass
@@ -173,7 +171,7 @@ def _examined(root: Path, folders: Sequence[str], named: set[str], earlier: Mapp
             continue
         is_present = name in earlier and not _is_linked(root, name) and os.access(root / name, os.R_OK)
         if is_present and _reason(found, name) in ("", earlier[name]):
-            yield Included(root, name, found.kind_of(name), earlier[name], is_remembered=True)
+            yield Included(root, name, found.kind_of(name), earlier[name])
 
 
 def _reason(found: private.Survey, name: str) -> str:

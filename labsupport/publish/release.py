@@ -221,11 +221,7 @@ def _write_edition(
     surveys = [_survey(course) for course in dict.fromkeys((ROOT, root))]
     _print_report(surveys, files, choice)
     for one in choice.included:
-        if (
-            one.kind
-            and one.is_remembered
-            and earlier.get(one.name) != edition.digest_in_manifest(one.name, files[one.name])
-        ):
+        if earlier.get(one.name) not in (None, edition.digest_in_manifest(one.name, files[one.name])):
             print(f"warning: {one.name} has changed since the previous edition; check that learners may still have it")
     if removed := [name for name in earlier.keys() - files.keys() if any(found.kind_of(name) for found in surveys)]:
         print(

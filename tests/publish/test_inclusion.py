@@ -88,6 +88,15 @@ def test_a_remembered_file_that_has_become_something_else_stays_out(course, hand
     assert names == set() and "--include no longer applies to lessons/week1/file" in printed
 
 
+@pytest.mark.parametrize("before, again", [(PAPER, ["lessons/week1/file"]), (b"1", ["lessons/week1"]), (b"1", [])])
+def test_every_change_of_an_included_file_gets_one_warning(course, hand_out, before, again):  # noqa: F811
+    write(course, WEEK | {"lessons/week1/file": before})
+    assert "warning" not in hand_out("lessons/week1/file")[1]
+    write(course, {"lessons/week1/file": before + b"Final"})
+    assert "warning: lessons/week1/file has changed" in hand_out(*again)[1]
+    assert "warning" not in hand_out(*again)[1]
+
+
 def test_a_remembered_file_stays_out_once_it_is_graded_or_a_link(course, hand_out):  # noqa: F811
     write(course, WEEK)
     hand_out("lessons/week1/example.ipynb", "lessons/week1/data.csv")
