@@ -39,10 +39,14 @@ class Included(NamedTuple):
 
 @dataclasses.dataclass
 class Choice:
-    """The files to include, and the `notes` about names that had no effect or no longer have one."""
+    """The files to include, and the `notes` about names that had no effect or no longer have one.
+
+    The `lapsed` files were included before, and have since gone or are withheld for a new reason.
+    """
 
     included: list[Included] = dataclasses.field(default_factory=list)
     notes: list[str] = dataclasses.field(default_factory=list)
+    lapsed: list[str] = dataclasses.field(default_factory=list)
 
     def names(self, root: Path) -> set[str]:
         """Return the names of the files that come from one folder."""
@@ -76,8 +80,9 @@ def choose(words: Sequence[str], edition: Path | None, places: Mapping[Path, Seq
             files = _named_files(root, folders, own, choice.notes)
             choice.included += _examined(root, folders, files, {} if NONE in words else earlier)
     if lost := sorted(earlier.keys() - {one.name for one in choice.included}):
-        why = "" if NONE in words else "; what has gone, or has become something else, must be named again"
-        choice.notes += [f"--include no longer applies to {names}{why}" for names in private.by_folder(lost)]
+        choice.lapsed = [] if NONE in words else lost
+        do = "; if learners should still get a file that has changed or moved, name it again" if choice.lapsed else ""
+        choice.notes += [f"--include no longer applies to {names}{do}" for names in private.by_folder(lost)]
     return choice
 
 

@@ -223,7 +223,8 @@ def _write_edition(
     for one in choice.included:
         if earlier.get(one.name) not in (None, edition.digest_in_manifest(one.name, files[one.name])):
             print(f"warning: {one.name} has changed since the previous edition; check that learners may still have it")
-    if removed := [name for name in earlier.keys() - files.keys() if any(found.kind_of(name) for found in surveys)]:
+    dropped = earlier.keys() - {*files, *choice.lapsed}  # Learners were meant to get the version that they have.
+    if removed := [name for name in dropped if any(found.kind_of(name) for found in surveys)]:
         print(
             f"warning: the previous edition had {len(removed)} of the files that are now left out, such as "
             f"{min(removed)}; replace every copy that you have shared, and start a new repository if you pushed it"

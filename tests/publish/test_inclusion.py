@@ -59,7 +59,8 @@ def test_a_folder_frees_the_neighbors_and_the_recognized_file_must_be_named(cour
     names, printed = hand_out()
     assert names == WEEK.keys() and "warning: lessons/week1/example.ipynb has changed" in printed
     assert hand_out("none", "lessons/week1/data.csv")[0] == {"lessons/week1/data.csv"}
-    assert hand_out("none")[0] == set()
+    names, printed = hand_out("none")
+    assert names == set() and "replace every copy" in printed
     assert not (course / "edition" / inclusion.FILE).exists()
 
 
@@ -86,6 +87,7 @@ def test_a_remembered_file_that_has_become_something_else_stays_out(course, hand
     write(course, {"lessons/week1/file": after})
     names, printed = hand_out()
     assert names == set() and "--include no longer applies to lessons/week1/file" in printed
+    assert "replace every copy" not in printed  # Learners never got what the file holds now.
 
 
 @pytest.mark.parametrize("before, again", [(PAPER, ["lessons/week1/file"]), (b"1", ["lessons/week1"]), (b"1", [])])
