@@ -29,22 +29,24 @@ class Included(NamedTuple):
     Attributes:
         kind: Why the file itself would be withheld, or None if at most its neighbor is the reason.
         overruled: A digest of the reason that the instructor has overruled, or "". Learners can read it.
-        is_remembered: Whether an earlier command named the file, and this one does not.
     """
 
     root: Path
     name: str
     kind: Kind | None
     overruled: str
-    is_remembered: bool = False
 
 
 @dataclasses.dataclass
 class Choice:
-    """The files to include, and the `notes` about names that had no effect or no longer have one."""
+    """The files to include, and the `notes` about names that had no effect or no longer have one.
+
+    The `lapsed` files were included before, and have since gone or are withheld for a new reason.
+    """
 
     included: list[Included] = dataclasses.field(default_factory=list)
     notes: list[str] = dataclasses.field(default_factory=list)
+    lapsed: list[str] = dataclasses.field(default_factory=list)
 
     def names(self, root: Path) -> set[str]:
         """Return the names of the files that come from one folder."""
@@ -78,8 +80,9 @@ def choose(words: Sequence[str], edition: Path | None, places: Mapping[Path, Seq
             files = _named_files(root, folders, own, choice.notes)
             choice.included += _examined(root, folders, files, {} if NONE in words else earlier)
     if lost := sorted(earlier.keys() - {one.name for one in choice.included}):
-        why = "" if NONE in words else "; what has gone, or has become something else, must be named again"
-        choice.notes += [f"--include no longer applies to {names}{why}" for names in private.by_folder(lost)]
+        choice.lapsed = [] if NONE in words else lost
+        do = "; if learners should still get a file that has changed or moved, name it again" if choice.lapsed else ""
+        choice.notes += [f"--include no longer applies to {names}{do}" for names in private.by_folder(lost)]
     return choice
 
 
@@ -173,7 +176,7 @@ def _examined(root: Path, folders: Sequence[str], named: set[str], earlier: Mapp
             continue
         is_present = name in earlier and not _is_linked(root, name) and os.access(root / name, os.R_OK)
         if is_present and _reason(found, name) in ("", earlier[name]):
-            yield Included(root, name, found.kind_of(name), earlier[name], is_remembered=True)
+            yield Included(root, name, found.kind_of(name), earlier[name])
 
 
 def _reason(found: private.Survey, name: str) -> str:
