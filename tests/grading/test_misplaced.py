@@ -5,8 +5,10 @@ import shutil
 
 import nbformat
 import pytest
+from markupsafe import Markup
 
 from tests.grading.review.serving import fields, request, served
+from tests.grading.review.test_prose import pasted, picture
 from tests.questions.authoring import (
     MAJORITY,
     MAJORITY_TESTS,
@@ -82,7 +84,19 @@ def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp
     assert to_mark(grade(tmp_path, course, status=1)) == {name: queued for name, (_, queued) in LEARNERS.items()}
     with served(tmp_path / "out") as (url, _):
         for name in (name for name, (_, queued) in LEARNERS.items() if queued):
-            assert MINE in request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1], name
+            page = request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1]
+            assert MINE in Markup(page).striptags(), name
+
+
+def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
+    in_colab = text(f"![](data:image/png;base64,{picture('teal', (300, 300), 'BMP')})\n\n{MINE}")
+    cells = [nbformat.from_dict(pasted(picture("navy"))), in_colab, nbformat.v4.new_raw_cell("a\n  *b*")]
+    submit(tmp_path, course, {"ada": [insert(cell, "why") for cell in cells]})
+    grade(tmp_path, course, status=1)
+    with served(tmp_path / "out") as (url, _):
+        page = request(f"{url}mark?learner=ada&assignment=60")[1]
+    assert page.count('<img src="data:image/webp') == 2
+    assert f"<p>{MINE}</p>" in page and "<pre>a\n  *b*</pre>" in page
 
 
 def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):

@@ -17,7 +17,8 @@ from labsupport import statements
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
-from labsupport.grading.assembly.notebooks import Cell, Neighbor, parse, read
+from labsupport.grading.assembly.notebooks import Cell, parse, read
+from labsupport.grading.assembly.written_cells import Neighbor
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters

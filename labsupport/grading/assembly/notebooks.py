@@ -98,14 +98,6 @@ class Cell:
         return self.grade_id or self.id
 
 
-class Neighbor(NamedTuple):
-    """A cell of any type, as a reader sees it."""
-
-    id: str
-    source: str
-    is_code: bool
-
-
 class Document(NamedTuple):
     """A parsed notebook: its code cells, warnings about the file, and any stated versions of its format and Python.
 
@@ -121,7 +113,7 @@ class Document(NamedTuple):
     python: str = ""
     texts: tuple[tuple[str, str], ...] = ()
     prose: tuple[Cell, ...] = ()
-    in_order: tuple[Neighbor, ...] = ()
+    in_order: tuple[Cell, ...] = ()
 
 
 def refuse_if_too_large(size: int) -> None:
@@ -180,15 +172,8 @@ def parse(data: bytes) -> Document:
     python = re.match(r"3\.[0-9]{1,2}\b", _text(language.get("version")))
     markdown = [cell for cell in map(_dictionary, cells) if cell.get("cell_type") == "markdown"]
     texts = tuple((_text(cell.get("id")), _lines(cell.get("source"))) for cell in markdown)
-    prose = tuple(
-        _prose_cell(cell)
-        for cell in map(_dictionary, cells)
-        if cell.get("cell_type") in ("markdown", "raw") or WRITTEN_ANSWER in _tags(cell)
-    )
-    in_order = tuple(
-        Neighbor(_text(cell.get("id")), _lines(cell.get("source")), cell.get("cell_type") == "code")
-        for cell in map(_dictionary, cells)
-    )
+    in_order = tuple(_prose_cell(cell) for cell in map(_dictionary, cells))
+    prose = tuple(cell for cell in in_order if cell.kind in ("markdown", "raw") or WRITTEN_ANSWER in cell.tags)
     return Document(found, odd, stamp, python[0] if python else "", texts, prose, in_order)
 
 

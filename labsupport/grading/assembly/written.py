@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.assembly.notebooks import Cell, Document, Neighbor
-from labsupport.grading.assembly.written_cells import WrittenCell, written_cells
+from labsupport.grading.assembly.notebooks import Cell, Document
+from labsupport.grading.assembly.written_cells import Neighbor, Shrinker, WrittenCell, written_cells
 from labsupport.node.verdict import Outcome
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER, fenced
 from labsupport.publish.navigation import NEXT_CELL
@@ -61,7 +61,9 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
     return tuple(_answer(given[index].id, _question(given, index), own) for index, own in texts.items())
 
 
-def to_mark(pristine: Pristine, document: Document, tested: Sequence[Assembled]) -> Iterator[Assembled]:
+def to_mark(
+    pristine: Pristine, document: Document, tested: Sequence[Assembled], shrinker: Shrinker
+) -> Iterator[Assembled]:
     """Yield the written answers that earn points. Only an untouched placeholder can get 0 without the instructor.
 
     Args:
@@ -74,17 +76,20 @@ def to_mark(pristine: Pristine, document: Document, tested: Sequence[Assembled])
     for one in pristine.lesson.exercises:
         if not (isinstance(one, Question) and is_written(one)):
             continue
-        beside = _beside(one.cell, pristine, document.in_order, [answer.code for answer in tested])
+        cells = _beside(one.cell, pristine, document.in_order, [answer.code for answer in tested])
+        shown = [(cell.id, each) for cell in cells for each in written_cells([cell], MAX_LENGTH, CUT)]
         if text := texts.get(one.cell):
+            beside = tuple(Neighbor(name, cell._replace(pictures=())) for name, cell in shown)
             yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True, beside=beside)
         elif one.cell in present & placeholders:
+            beside = tuple(Neighbor(name, *shrinker.shrink([cell])) for name, cell in shown)
             yield Assembled(one.id, missing=BLANK, beside=beside)
         else:
             problems = () if one.cell in present else (NO_CELL,)
             yield Assembled(one.id, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=problems)
 
 
-def _beside(name: str, pristine: Pristine, cells: Sequence[Neighbor], answers: Collection[str]) -> tuple[Neighbor, ...]:
+def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Collection[str]) -> tuple[Cell, ...]:
     """Return the new and edited cells on both sides of a question's cell, up to the nearest cell of the lesson.
 
     Empty cells and other questions' answers are left out. `answers` is the code of the questions with tests.
@@ -96,15 +101,15 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Neighbor], answers: C
     given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
     unchanged = {cell.source.strip() for cell in given.values()}
 
-    def walk(side: Sequence[Neighbor], is_above: bool) -> list[Neighbor]:
-        found: list[Neighbor] = []
+    def walk(side: Sequence[Cell], is_above: bool) -> list[Cell]:
+        found: list[Cell] = []
         for cell in side[:MAX_NEIGHBORS]:
             tags = given[cell.id].tags if cell.id in given else frozenset()
-            is_answer = cell.is_code and any(f"\n{cell.source.strip()}\n" in f"\n{code}\n" for code in answers)
+            is_answer = cell.kind == "code" and any(f"\n{cell.source.strip()}\n" in f"\n{code}\n" for code in answers)
             if not (is_answer or tags & {"exercise", "check", WRITTEN_ANSWER} or cell.source.strip() in unchanged):
-                found.append(cell._replace(source=_joined([cell.source.strip()])))
+                found.append(dataclasses.replace(cell, source=cell.source.strip()))
             if is_above and WRITTEN_ANSWER in tags:  # The text below that cell is its answer.
-                return [one for one in found if one.is_code]
+                return [one for one in found if one.kind == "code"]
             if cell.id in given:
                 break
         return found
@@ -112,9 +117,9 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Neighbor], answers: C
     return (*reversed(walk(cells[:place][::-1], is_above=True)), *walk(cells[place + 1 :], is_above=False))
 
 
-def as_text(cells: Sequence[Neighbor]) -> str:
+def as_text(cells: Sequence[WrittenCell]) -> str:
     """Return cells as the Markdown of one answer."""
-    return _joined([fenced(cell.source, "python") if cell.is_code else cell.source for cell in cells])
+    return _joined([fenced(cell.text, "python") if cell.kind == "code" else cell.text for cell in cells])
 
 
 def _prompt(cell: Cell) -> str:

@@ -43,6 +43,13 @@ class WrittenCell(NamedTuple):
     pictures: tuple[Picture, ...] = ()
 
 
+class Neighbor(NamedTuple):
+    """The ID and the contents of a new or edited cell beside a written question."""
+
+    id: str
+    cell: WrittenCell
+
+
 def written_cells(cells: Iterable[Cell], max_length: int, cut: str) -> Iterator[WrittenCell]:
     """Yield the cells that have text. After `max_length` characters, end with the text `cut`."""
     for cell in (one for one in cells if one.source):

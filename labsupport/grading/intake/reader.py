@@ -275,11 +275,11 @@ class Reader:
         answers = [editions.with_waiver(answer, pristine, cells, document.texts) for answer in pristine.assemble(cells)]
         answers = [later_requirements.with_exemption(answer, cells, document.stamp) for answer in answers]
         answers = [python_versions.with_version(answer, cells, document.python) for answer in answers]
-        by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document, answers))}
-        answers = [by_id[one.id] for one in pristine.lesson.exercises]
-        notebook = _parsed(name, data, pristine, answers, document.warnings)
         prose = written_answers(pristine.prose, document.prose)
         prose = tuple(one._replace(cells=self._shrinker.shrink(one.cells)) for one in prose)
+        by_id = {one.exercise: one for one in (*answers, *to_mark(pristine, document, answers, self._shrinker))}
+        answers = [by_id[one.id] for one in pristine.lesson.exercises]
+        notebook = _parsed(name, data, pristine, answers, document.warnings)
         notebook = dataclasses.replace(notebook, written_answers=prose)
         written = answer_files.written(cell.source for cell in cells)
         if any(answer.checked_file for answer in answers):

@@ -11,7 +11,7 @@ import dataclasses
 from collections.abc import Collection, Iterator, Mapping
 
 from labsupport.grading.assembly import written
-from labsupport.grading.assembly.notebooks import Neighbor
+from labsupport.grading.assembly.written_cells import WrittenCell
 from labsupport.grading.collect import Notebook
 from labsupport.grading.gradebook import Filed, Folder
 from labsupport.grading.intake.submissions import Owner
@@ -43,10 +43,10 @@ def queued(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> Filed:
             row = ledger.rows.get(owner.name, {}).get(assignment.name, Row())
             if question.id in regraded or not (row.exported and file.work in row.work):
                 keys.add(f"{file.id} {question.id}")
-        for owner, folder, index, question, text in found:
+        for owner, folder, index, question, cells in found:
             one = folder.submissions[index]
             if isinstance(one, Notebook) and f"{one.hand_in.id} {question.id}" in keys:
-                folder.submissions[index] = _answered(one, question, text)
+                folder.submissions[index] = _answered(one, question, cells)
             else:
                 kept[question.id].add(owner.name)
     ledger.misplaced = tuple(sorted(keys))
@@ -56,25 +56,26 @@ def queued(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> Filed:
 
 def _misplaced(
     assignment: Assignment, folders: Mapping[Owner, Folder]
-) -> Iterator[tuple[Owner, Folder, int, Question, str]]:
-    """Yield each blank answer's owner, folder, index among the submissions and question, and the text beside it."""
+) -> Iterator[tuple[Owner, Folder, int, Question, tuple[WrittenCell, ...]]]:
+    """Yield each blank answer's owner, folder, index among the submissions and question, and the cells beside it."""
     questions = {one.id: one for one in assignment.exercises if isinstance(one, Question)}
     blank = []
-    answered_by: dict[tuple[str, Neighbor], set[Owner]] = collections.defaultdict(set)
+    answered_by: dict[tuple[str, str, str], set[Owner]] = collections.defaultdict(set)
     for owner, folder in folders.items():
         for index, one in enumerate(folder.submissions):
             for answer in one.exercises if isinstance(one, Notebook) else ():
                 if answer.missing == written.BLANK and answer.exercise in questions:
                     blank.append((owner, folder, index, answer))
                 elif answer.is_written:
-                    for cell in answer.beside:
-                        answered_by[answer.exercise, cell].add(one.hand_in.owner)
+                    for name, cell in answer.beside:
+                        answered_by[answer.exercise, name, cell.text].add(one.hand_in.owner)
     for owner, folder, index, answer in blank:
-        if cells := [cell for cell in answer.beside if answered_by[answer.exercise, cell] <= {owner}]:
-            yield owner, folder, index, questions[answer.exercise], written.as_text(cells)
+        if cells := [cell for name, cell in answer.beside if answered_by[answer.exercise, name, cell.text] <= {owner}]:
+            yield owner, folder, index, questions[answer.exercise], tuple(cells)
 
 
-def _answered(one: Notebook, question: Question, text: str) -> Notebook:
+def _answered(one: Notebook, question: Question, cells: tuple[WrittenCell, ...]) -> Notebook:
+    text = written.as_text(cells)
     answers = [
         dataclasses.replace(
             each, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=(NOTE,), is_written=True
@@ -83,5 +84,7 @@ def _answered(one: Notebook, question: Question, text: str) -> Notebook:
         else each
         for each in one.exercises
     ]
-    texts = tuple(each._replace(text=text) if each.cell == question.cell else each for each in one.written_answers)
+    texts = tuple(
+        each._replace(text=text, cells=cells) if each.cell == question.cell else each for each in one.written_answers
+    )
     return dataclasses.replace(one, exercises=answers, written_answers=texts)
