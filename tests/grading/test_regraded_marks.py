@@ -44,6 +44,14 @@ def test_the_review_keeps_drops_or_changes_the_mark_and_an_undo_asks_again(typed
     assert grade().points == regrade().points == {"bob": points}
 
 
+@pytest.mark.parametrize(("flags", "policy"), [(["--accept"], ""), ([], "accept_changes = true")])
+def test_a_consent_to_all_changes_names_the_marks_that_it_keeps(flags, policy, grade, regrade):
+    grade({BOB: PARTLY}, lines=MARK, policy=policy)
+    done = regrade(None, *flags)
+    assert done.points == {"bob": 4}
+    assert "bob: the answer to 00.1 now earns 2, but your mark of 1 was kept" in done.printed
+
+
 def test_a_mark_that_the_lms_already_has_waits_too(grade, regrade):
     grade({BOB: PARTLY}, lines=MARK, listed=f"{CANVAS}bob,2,b,")
     grade(listed=f"{CANVAS}bob,2,b,4")

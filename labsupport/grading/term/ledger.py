@@ -37,6 +37,10 @@ from labsupport.grading.term.submitted import short_hash
 FILE_NAME = f"{RECORD}/ledger.json"
 ROUNDING = 0.0051  # Exports have two decimals.
 OTHER_CAUSE = "the class list or the version of the grader changed"
+KEPT = (
+    "the answer to {mark.exercise.id} now earns {mark.earned:g}, but your mark of {mark.awarded:g} was kept because of "
+    "--accept or accept_changes; to award the earned points, empty your mark in the review"
+)
 RULES_OF_MARKS = (
     "partial",
     "late_percent",
@@ -287,6 +291,7 @@ class Ledger:
         vanished = {(learner, name) for learner, rows in self.rows.items() for name in rows}
         changes = []
         learners = []
+        problems = list(results.problems)
         for learner in results.learners:
             rows = self.rows.setdefault(learner.name, {})
             papers = []
@@ -295,7 +300,8 @@ class Ledger:
                 key = (learner.name, name)
                 vanished.discard(key)
                 old = rows.get(name, Row())
-                rows[name], holds, why = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key))
+                rows[name], holds, why, kept = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key))
+                problems += [f"{learner.name}: {line}" for line in kept]
                 if rows[name].shown != old.shown:
                     if paper.waived and paper.is_final:
                         why += f"; scaled from {paper.points:g} of {paper.of}, without {', '.join(paper.waived)}"
@@ -312,7 +318,7 @@ class Ledger:
         self.rules = {one.name: _settings(one) for one in results.lessons}
         self.names = tuple(sorted({*self.names, *self.rules}))
         self.history += tuple(changes)
-        return dataclasses.replace(results, learners=tuple(learners))
+        return dataclasses.replace(results, learners=tuple(learners), problems=tuple(problems))
 
 
 def _earned(row: Row) -> float:
@@ -320,11 +326,12 @@ def _earned(row: Row) -> float:
 
 
 class _Step(NamedTuple):
-    """A mark's new row, the reasons to hold the mark back, and why it differs from the previous row."""
+    """A mark's new row, the reasons to hold the mark back, why it differs from the previous row, and any warnings."""
 
     row: Row
     holds: tuple[Hold, ...]
     why: str
+    warnings: tuple[str, ...] = ()
 
 
 def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bool) -> _Step:
@@ -412,7 +419,10 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         is_shown = is_shown or _is_deducted(lms, paper, old)
     is_in_lms = is_shown and not old.is_superseded
     exported = (*(one for one in old.exported if one != score), score)
-    return _Step(records.replace(new, exported=exported, is_in_lms=is_in_lms, is_superseded=not is_in_lms), (), cause)
+    new = records.replace(new, exported=exported, is_in_lms=is_in_lms, is_superseded=not is_in_lms)
+    # Such a mark stays the same, so the report of changes would not mention it.
+    kept = (KEPT.format(mark=one) for one in capped.values() if is_forced)
+    return _Step(new, (), cause, tuple(kept))
 
 
 def _other_verdicts(paper: Paper) -> dict[str, dict[str, float]]:
