@@ -99,6 +99,15 @@ def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
     assert f"<p>{MINE}</p>" in page and "<pre>a\n  *b*</pre>" in page
 
 
+def test_text_below_a_question_without_points_may_answer_the_next_one(tmp_path):
+    course = tmp_path / "ours"
+    survey = named("survey", text(f"How long did this take?\n{solution('An hour')}"))
+    save(course / "solutions" / NAME, [survey, named("why", text(f"{WHY}\n{solution('Ours')}", "points-2"))])
+    labsupport("release", "--extra", course)
+    submit(tmp_path, course, {"ada": [insert(text(MINE), "why")], "ben": [edit("survey", "Two hours")]})
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.1"], "ben": []}
+
+
 def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):
     handed_out = edit("question", "Why would a client wait before it retries?")
     learners = {

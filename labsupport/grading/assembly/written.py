@@ -99,6 +99,7 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Colle
     if place is None:
         return ()
     given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
+    marked = {one.cell for one in pristine.lesson.exercises if isinstance(one, Question) and is_written(one)}
     unchanged = {cell.source.strip() for cell in given.values()}
 
     def walk(side: Sequence[Cell], is_above: bool) -> list[Cell]:
@@ -108,7 +109,7 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Colle
             is_answer = cell.kind == "code" and any(f"\n{cell.source.strip()}\n" in f"\n{code}\n" for code in answers)
             if not (is_answer or tags & {"exercise", "check", WRITTEN_ANSWER} or cell.source.strip() in unchanged):
                 found.append(dataclasses.replace(cell, source=cell.source.strip()))
-            if is_above and WRITTEN_ANSWER in tags:  # The text below that cell is its answer.
+            if is_above and cell.id in marked:  # The instructor reads the text below that cell as its answer.
                 return [one for one in found if one.kind == "code"]
             if cell.id in given:
                 break
