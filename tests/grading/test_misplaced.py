@@ -120,6 +120,13 @@ def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_p
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.2"], "ben": [], "cy": ["60.2"], "di": []}
 
 
+def test_a_warning_names_the_learner_whose_edit_counts_as_handed_out(course, tmp_path):
+    ticked = edit("question", f"{WHY}\n\n- [x] To spread the load")
+    submit(tmp_path, course, {"ada": [ticked, edit("why", MINE)], "ben": [ticked], "cy": []})
+    printed = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", course, status=1)
+    assert "left 60.2 blank, beside a cell that differs from yours: ben. " in printed
+
+
 def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
     out = tmp_path / "out"
     submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
