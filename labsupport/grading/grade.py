@@ -120,7 +120,8 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
             # have a sandbox.
             course = course._replace(weaknesses=())
         judge = Judge(verdicts, timeout_s=term.policy.timeout, cell_s=options.cell_s, is_remote=remote is not None)
-        selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more), term.in_focus)
+        regraded = term.in_focus if options.regrade else ()
+        selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more, regraded), term.in_focus)
         again = {one.digest for one in selected if one.owner in once_more}
         if others:
             judge.judge(others, pool, progress)

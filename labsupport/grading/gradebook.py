@@ -139,26 +139,32 @@ class Gradebook:
     _warnings: list[str] = dataclasses.field(default_factory=list)
     _counted: dict[tuple[str, str], tuple[Assignment, Notebook]] = dataclasses.field(default_factory=dict)
 
-    def to_judge(self, filed: Filed, regardless: Collection[Owner]) -> list[Notebook]:
+    def to_judge(self, filed: Filed, regardless: Collection[Owner], regraded: Collection[str] = ()) -> list[Notebook]:
         """Return the notebooks with the answers that their assignments include.
 
-        A provisional verdict that the instructor has decided on stays as it is, except for the learners `regardless`.
+        A provisional verdict that the instructor has decided on stays as it is, except for the learners `regardless`,
+        and for the exercises `regraded` if the course or its tests have changed since.
         """
         found = []
         for assignment, folders in filed.folders:
             for owner, folder in folders.items():
                 for one in (one for one in folder.submissions if isinstance(one, Notebook)):
-                    decided = () if owner in regardless else self._decided(assignment, one, folder)
+                    decided = () if owner in regardless else self._decided(assignment, one, folder, regraded)
                     wanted = assignment.ids.difference(decided)
                     answers = [each for each in one.exercises if each.exercise in wanted]
                     is_whole = len(answers) == len(one.exercises)
                     found.append(one if is_whole else dataclasses.replace(one, exercises=answers))
         return found
 
-    def _decided(self, assignment: Assignment, one: Notebook, folder: Folder) -> list[str]:
+    def _decided(self, assignment: Assignment, one: Notebook, folder: Folder, regraded: Collection[str]) -> list[str]:
         """Return the exercises whose provisional verdicts a line of changes.csv has settled."""
         stored = {exercise: self.verdicts.stored(one, exercise) for exercise in assignment.ids}
-        provisional = [exercise for exercise, judgment in stored.items() if judgment and judgment.is_provisional]
+        provisional = [
+            exercise
+            for exercise, judgment in stored.items()
+            if judgment and judgment.is_provisional
+            if exercise not in regraded or judgment.course == self.verdicts.course
+        ]
         if not provisional:
             return []
         paper = self._paper(assignment, one, folder, _of_lesson(folder, one))

@@ -7,7 +7,7 @@ import pytest
 from labsupport.grading.review import items
 from labsupport.node.verdict import Outcome
 from tests.grading import downloads
-from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, notebook
+from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED, notebook
 from tests.grading.review.serving import Review
 from tests.grading.test_decisions import CANVAS, attempt
 from tests.grading.test_term import BOB, BOB_LATE, DAILY
@@ -50,6 +50,14 @@ def test_a_consent_to_all_changes_names_the_marks_that_it_keeps(flags, policy, g
     done = regrade(None, *flags)
     assert done.points == {"bob": 4}
     assert "bob: the answer to 00.1 now earns 2, but your mark of 1 was kept" in done.printed
+
+
+def test_a_corrected_test_reaches_a_marked_answer_that_could_not_be_judged(grade, regrade, monkeypatch):
+    grade({BOB: UNJUDGED}, lines=MARK)
+    monkeypatch.setattr(downloads, "OUTCOMES", {})
+    assert grade(None, "--regrade").points == {"bob": 4}
+    printed = regrade().printed
+    assert QUESTION in printed and "add --regrade" not in printed
 
 
 def test_a_mark_that_the_lms_already_has_waits_too(grade, regrade):
