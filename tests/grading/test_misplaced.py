@@ -5,8 +5,10 @@ import shutil
 
 import nbformat
 import pytest
+from markupsafe import Markup
 
 from tests.grading.review.serving import fields, request, served
+from tests.grading.review.test_prose import pasted, picture
 from tests.questions.authoring import (
     MAJORITY,
     MAJORITY_TESTS,
@@ -82,7 +84,28 @@ def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp
     assert to_mark(grade(tmp_path, course, status=1)) == {name: queued for name, (_, queued) in LEARNERS.items()}
     with served(tmp_path / "out") as (url, _):
         for name in (name for name, (_, queued) in LEARNERS.items() if queued):
-            assert MINE in request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1], name
+            page = request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1]
+            assert MINE in Markup(page).striptags(), name
+
+
+def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
+    in_colab = text(f"![](data:image/png;base64,{picture('teal', (300, 300), 'BMP')})\n\n{MINE}")
+    cells = [nbformat.from_dict(pasted(picture("navy"))), in_colab, nbformat.v4.new_raw_cell("a\n  *b*")]
+    submit(tmp_path, course, {"ada": [insert(cell, "why") for cell in cells]})
+    grade(tmp_path, course, status=1)
+    with served(tmp_path / "out") as (url, _):
+        page = request(f"{url}mark?learner=ada&assignment=60")[1]
+    assert page.count('<img src="data:image/webp') == 2
+    assert f"<p>{MINE}</p>" in page and "<pre>a\n  *b*</pre>" in page
+
+
+def test_text_below_a_question_without_points_may_answer_the_next_one(tmp_path):
+    course = tmp_path / "ours"
+    survey = named("survey", text(f"How long did this take?\n{solution('An hour')}"))
+    save(course / "solutions" / NAME, [survey, named("why", text(f"{WHY}\n{solution('Ours')}", "points-2"))])
+    labsupport("release", "--extra", course)
+    submit(tmp_path, course, {"ada": [insert(text(MINE), "why")], "ben": [edit("survey", "Two hours")]})
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.1"], "ben": []}
 
 
 def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):
@@ -95,6 +118,13 @@ def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_p
     }
     submit(tmp_path, course, learners)
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.2"], "ben": [], "cy": ["60.2"], "di": []}
+
+
+def test_a_warning_names_the_learner_whose_edit_counts_as_handed_out(course, tmp_path):
+    ticked = edit("question", f"{WHY}\n\n- [x] To spread the load")
+    submit(tmp_path, course, {"ada": [ticked, edit("why", MINE)], "ben": [ticked], "cy": []})
+    printed = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", course, status=1)
+    assert "left 60.2 blank, beside a cell that differs from yours: ben. " in printed
 
 
 def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
