@@ -108,6 +108,15 @@ def test_text_below_a_question_without_points_may_answer_the_next_one(tmp_path):
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.1"], "ben": []}
 
 
+def test_the_setup_cell_does_not_separate_a_question_from_its_placeholder(tmp_path):
+    course = tmp_path / "ours"
+    cells = [named("question", text(f"# Quiz\n{WHY}")), named("why", text(solution("Ours"), "points-2"))]
+    save(course / "solutions" / NAME, cells)
+    labsupport("release", "--extra", course)
+    submit(tmp_path, course, {"ada": [edit("question", f"# Quiz\n{WHY}\n{MINE}")], "ben": []})
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.1"], "ben": []}
+
+
 def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):
     handed_out = edit("question", "Why would a client wait before it retries?")
     learners = {

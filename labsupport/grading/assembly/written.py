@@ -12,7 +12,7 @@ from labsupport.grading.assembly.written_cells import Neighbor, Shrinker, Writte
 from labsupport.node.verdict import Outcome
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER, fenced
 from labsupport.publish.navigation import NEXT_CELL
-from labsupport.questions.question import BY_HAND, Question, is_written
+from labsupport.questions.question import BY_HAND, SETUP_CELL, Question, is_written
 
 MAX_LENGTH = 20_000
 CUT = "\n[The rest is in the submitted file.]"
@@ -101,6 +101,7 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Colle
     given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
     marked = {one.cell for one in pristine.lesson.exercises if isinstance(one, Question) and is_written(one)}
     unchanged = {cell.source.strip() for cell in given.values()}
+    setup = SETUP_CELL.format(number=pristine.lesson.number)  # It can stand between a question and its placeholder.
 
     def walk(side: Sequence[Cell], is_above: bool) -> list[Cell]:
         found: list[Cell] = []
@@ -111,7 +112,7 @@ def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Colle
                 found.append(dataclasses.replace(cell, source=cell.source.strip()))
             if is_above and cell.id in marked:  # The instructor reads the text below that cell as its answer.
                 return [one for one in found if one.kind == "code"]
-            if cell.id in given:
+            if cell.id in given and cell.id != setup:
                 break
         return found
 
