@@ -103,6 +103,13 @@ class Program:
         Returns:
             Pairs of a cell's index and the part of its source to run, in running order. Lines keep their numbers.
         """
+        runs = itertools.groupby(self.positions(wanted, at, whole=whole, also=also), key=lambda position: position.cell)
+        return [(cell, self._text(cell, positions)) for cell, positions in runs]
+
+    def positions(
+        self, wanted: Iterable[str], at: Position, *, whole: Collection[int] = (), also: Iterable[Position] = ()
+    ) -> list[Position]:
+        """Return the positions of the statements in a `slice`, in running order."""
         opaque = [
             position
             for position, statement in self.statements.items()
@@ -110,8 +117,7 @@ class Program:
         ]
         search = _Search(self, at, whole)
         search.run(wanted, [*opaque, *also])
-        runs = itertools.groupby(search.in_running_order(), key=lambda position: position.cell)
-        return [(cell, self._text(cell, positions)) for cell, positions in runs]
+        return search.in_running_order()
 
     def _text(self, cell: int, positions: Iterable[Position]) -> str:
         """Return a cell's source with only the statements at `positions`. All other lines are left blank."""

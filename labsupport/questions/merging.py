@@ -47,7 +47,7 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
         if cell.role is Role.IMPORTS:
             imports.append(cell)
         elif cell.role is Role.SKIPPED:
-            cells.append(Cell("", Role.GIVEN, _used_imports(cell, script, work)))
+            cells += [Cell("", Role.GIVEN, line) for line in _used_imports(cell, script, work)]  # Each may fail.
         elif cell.role not in ANSWERS:
             cells += [*imports, cell]
         latest = max((index for index, one in enumerate(own) if one.name and one.name == cell.name), default=-1)
@@ -63,14 +63,14 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
     return [*cells, *imports]
 
 
-def _used_imports(demonstration: Cell, script: Script, work: Sequence[Work]) -> str:
+def _used_imports(demonstration: Cell, script: Script, work: Sequence[Work]) -> list[str]:
     """Return the imports of a skipped cell that the tests, or any cell that is not skipped, may use."""
     skipped = {cell.name for cell in script.cells if cell.role is Role.SKIPPED}
     sources = [cell.source for cell in script.cells if cell.name not in skipped]
     sources += [one.source for one in work if one.name not in skipped]
     names = reads(script.tests).union(*map(reads, sources))
     found = zip(statements.statements(demonstration.source), nodes(demonstration.source), strict=True)
-    return "\n".join(ast.unparse(node) for one, node in found if one.is_import and (one.binds & names or not one.binds))
+    return [ast.unparse(node) for one, node in found if one.is_import and (one.binds & names or not one.binds)]
 
 
 def _past_missing(cells: Sequence[Cell], place: int, present: set[str]) -> int:

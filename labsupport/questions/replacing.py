@@ -46,9 +46,7 @@ class _Work(Program):
 
     def used_by(self, cells: Collection[int]) -> set[Position]:
         """Return the statements of some cells, and those whose names they use, directly or not."""
-        pieces = self.slice((), self.end, also=[one for one in self.statements if one.cell in cells])
-        lines = {(cell, one.first) for cell, text in pieces for one in statements.statements(text)}
-        return {position for position, one in self.statements.items() if (position.cell, one.first) in lines}
+        return set(self.positions((), self.end, also=[one for one in self.statements if one.cell in cells]))
 
 
 def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, str]) -> list[Cell]:
@@ -64,7 +62,8 @@ def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, st
         for one in statements.statements(source)
         if not one.is_import
         for name in one.binds
-    }.difference(*asked.values())
+    }
+    given = (given | statements.BUILTIN).difference(*asked.values())
     work = _Work(cells, tests, given)
     used = work.used_by([len(cells), *(index for index, cell in enumerate(cells) if cell.role is Role.OWN)])
     read = {name for one in map(work.statements.__getitem__, used) for name in one.uses_now | one.uses_later}

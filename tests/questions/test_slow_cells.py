@@ -108,7 +108,7 @@ def test_a_tagged_demonstration_runs_in_no_check(tmp_path, forks, magic):
 )
 def test_an_answer_keeps_the_imports_and_its_own_helpers_in_a_demonstration(tmp_path, forks, added, answer, mark):
     log = tmp_path / "runs"
-    demonstration = f"import math\nfrom operator import *\nSTEP = 1\n{logging(log, 'demo')}"
+    demonstration = f"from missing import *\nimport math\nfrom operator import *\nSTEP = 1\n{logging(log, 'demo')}"
     quiz = Quiz(tmp_path, [code(demonstration, SKIP), MAJORITY, MAJORITY_TESTS], forks)
     cells = quiz.filled(answer)
     cells[1] = cells[1] | {"source": demonstration + added}

@@ -64,6 +64,8 @@ SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_
             [f"{SAMPLES}\nsamples.sort()\nsamples = list(samples)\nmiddle = samples[2]", SLOW],
             [1, "queue"],
         ),
+        (LATENCY, [f"next = 0\n{MEDIAN}", SLOW], [1, "queue"]),
+        (LATENCY, [f"x = (1,\n 2); LIMIT = 100\n{SORTING}", SLOW.replace("100", "LIMIT")], [1, "queue"]),
         # A name that the answer defines again is not the earlier answer's.
         (
             [SAMPLES, solution("answer = 30"), "assert answer == 30", solution("answer = 250"), "assert answer == 250"],
@@ -185,6 +187,16 @@ def test_generated_answers_wait_exactly_if_an_unused_answer_has_spoiled_them(see
     cells = quiz.filled(*answers)
     assert quiz.results(cells) == results, answers
     assert quiz.check(cells, has_ids=True) == [0 if one == "queue" else one for one in results], answers
+
+
+def test_the_earlier_answer_may_be_deleted_or_duplicated_or_have_lost_its_id(tmp_path, forks):
+    quiz = Quiz(tmp_path, LOCKS, forks)
+    cells = quiz.filled(OTHER_KEY, FREE)
+    first = quiz.answers[0]
+    deleted = [*cells[:first], *cells[first + 1 :]]
+    duplicated = [*cells[: first + 1], *cells[first:]]
+    without_ids = [{"cell_type": "code", "metadata": {}, "source": cell["source"]} for cell in cells]
+    assert list(map(quiz.results, (deleted, duplicated, without_ids))) == [[0, "queue"]] * 3
 
 
 def test_an_earlier_test_that_hung_runs_again_with_the_solution(tmp_path, forks, monkeypatch):
