@@ -63,7 +63,11 @@ def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, st
         if not one.is_import
         for name in one.binds
     }
-    given = (given | statements.BUILTIN).difference(*asked.values())
+    defined = [
+        statements.analyze(node).binds for one in cells for node in nodes(one.source) if isinstance(node, DEFINITIONS)
+    ]
+    given |= statements.BUILTIN.difference(*defined)  # An assignment such as `sum = 0` is no helper.
+    given = given.difference(*asked.values())
     work = _Work(cells, tests, given)
     used = work.used_by([len(cells), *(index for index, cell in enumerate(cells) if cell.role is Role.OWN)])
     read = {name for one in map(work.statements.__getitem__, used) for name in one.uses_now | one.uses_later}

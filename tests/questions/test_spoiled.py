@@ -66,6 +66,11 @@ SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_
         ),
         (LATENCY, [f"next = 0\n{MEDIAN}", SLOW], [1, "queue"]),
         (LATENCY, [f"x = (1,\n 2); LIMIT = 100\n{SORTING}", SLOW.replace("100", "LIMIT")], [1, "queue"]),
+        (
+            LATENCY,
+            [f"from operator import gt as max\n{SORTING}", SLOW.replace("one > 100", "max(one, 100) is True")],
+            [1, "queue"],
+        ),
         # A name that the answer defines again is not the earlier answer's.
         (
             [SAMPLES, solution("answer = 30"), "assert answer == 30", solution("answer = 250"), "assert answer == 250"],
