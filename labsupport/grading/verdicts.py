@@ -35,8 +35,8 @@ NO_SOCKETS = (
 )
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
 SPOILED = (
-    "the tests fail only because of what the learner's other answers left behind in the given data or on a server; "
-    "this answer does better with your solutions in their places"
+    "this answer does better with your solutions in place of the learner's other answers, "
+    "so those have probably spoiled the data or the server that its tests use"
 )
 # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
 SEED_FAILURE = "passes the check with the default seed, but fails with the class's seed"
