@@ -1,4 +1,4 @@
-"""Let an instructor overrule `private`: choose the withheld files that go into an edition all the same.
+"""Let an instructor overrule `private`: choose the withheld files that still go into an edition.
 
 Naming a file frees it. Naming a folder frees only the files that were withheld for a neighbor's sake. The edition
 remembers each file, and never a folder, together with the reason that was overruled. A file that is later withheld for
