@@ -29,7 +29,9 @@ UNFINISHED_PARTS = """.lab-experiment:not(:has([data-do=end])),
     .lab-experiment .widget-box > :empty:not(.jupyter-widgets),
     .lab-experiment .widget-hslider > .widget-label:not([style*=width])"""
 # List the controls that have left the place within the view where an earlier call saw them.
-MOVED_CONTROLS = """view => {
+# A cell that runs again shows a new view, whose places count only once it has arrived.
+MOVED_CONTROLS = """(view, unfinished) => {
+    if (!view.firstPlaces && (view.matches(unfinished) || view.querySelector(unfinished))) return [];
     const places = (view.firstPlaces ??= {}), origin = view.getBoundingClientRect();
     return [...view.querySelectorAll("button, [data-do], .slider-container")].flatMap(control => {
         const box = control.getBoundingClientRect();
@@ -110,7 +112,7 @@ class Player:
         self.expect_controls_in_place()
 
     def expect_controls_in_place(self):
-        moved = self.view.evaluate(MOVED_CONTROLS)
+        moved = self.view.evaluate(MOVED_CONTROLS, UNFINISHED_PARTS)
         assert moved == [], moved
 
 
