@@ -29,9 +29,7 @@ UNFINISHED_PARTS = """.lab-experiment:not(:has([data-do=end])),
     .lab-experiment .widget-box > :empty:not(.jupyter-widgets),
     .lab-experiment .widget-hslider > .widget-label:not([style*=width])"""
 # List the controls that have left the place within the view where an earlier call saw them.
-# A cell that runs again shows a new view, whose places count only once it has arrived.
-MOVED_CONTROLS = """(view, unfinished) => {
-    if (!view.firstPlaces && (view.matches(unfinished) || view.querySelector(unfinished))) return [];
+MOVED_CONTROLS = """view => {
     const places = (view.firstPlaces ??= {}), origin = view.getBoundingClientRect();
     return [...view.querySelectorAll("button, [data-do], .slider-container")].flatMap(control => {
         const box = control.getBoundingClientRect();
@@ -112,7 +110,9 @@ class Player:
         self.expect_controls_in_place()
 
     def expect_controls_in_place(self):
-        moved = self.view.evaluate(MOVED_CONTROLS, UNFINISHED_PARTS)
+        if not self.view.evaluate("view => 'firstPlaces' in view"):  # A cell that runs again shows a new view.
+            expect(self.page.locator(UNFINISHED_PARTS)).to_have_count(0)
+        moved = self.view.evaluate(MOVED_CONTROLS)
         assert moved == [], moved
 
 
