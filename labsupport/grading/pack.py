@@ -27,6 +27,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.environment import packages
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
+from labsupport.grading import renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.intake import advice, linking, submissions
@@ -132,8 +133,8 @@ def _select(reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence
         own_lessons = catalogue.extra_checks()
         places = [folders[0] / "lessons", *([own_lessons.parent] if own_lessons else [])]
         for one in own.values():
-            copies = [place / f"{one.notebook}.ipynb" for place in places]
-            chosen += [path for path in copies if path.is_file()][:1]
+            pristine = learners_pristine(one)
+            chosen += next(filter(None, (renamed.notebooks_of(pristine, place) for place in places)), [])
         folders += [path.parent for path in chosen]
     modules = [path for folder in set(folders) for path in _python_files(folder)]
     if not named:

@@ -15,8 +15,9 @@ from labsupport import locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
+from labsupport.grading import renamed
 from labsupport.grading.assembly import notebooks, projects
-from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
@@ -40,6 +41,7 @@ class Candidate:
         may_be_untouched: Whether the verdict *not started* means that the learner has not worked on the exercise.
         cell_timeout_s: The time after which a cell is interrupted.
         history: The learner's earlier checks, with which the result is compared.
+        renamed: The name of the answer's notebook, if that is not the lesson's own.
     """
 
     call: str
@@ -48,6 +50,7 @@ class Candidate:
     may_be_untouched: bool = False
     cell_timeout_s: int = CELL_TIMEOUT_S
     history: Sequence[Entry] = ()
+    renamed: str = ""
 
 
 @dataclasses.dataclass
@@ -64,7 +67,8 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
     Raises:
         LearnerError: The notebook is the only copy of an instructor's lesson, and has lost its check cells.
     """
-    pristine = learners_pristine(lesson).only([exercise.id])
+    whole = learners_pristine(lesson)
+    pristine = whole.only([exercise.id])
     names = starters.own_names(lesson, exercise)
     found = Answers()
     for path, source in _project_files(folder, lesson).items():
@@ -73,7 +77,17 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
             is_untouched = not pristine.is_begun(exercise, source)
             found.candidates.append(_in_file(exercise, str(path), is_untouched))
 
-    notebook = folder / f"{lesson.notebook}.ipynb"
+    original = folder / f"{lesson.notebook}.ipynb"
+    for notebook in renamed.notebooks_of(whole, folder) or [original]:
+        saved = _saved_in(notebook, pristine, exercise, names)
+        name = "" if notebook == original else notebook.name
+        found.candidates += [dataclasses.replace(one, renamed=name) for one in saved.candidates]
+        found.problems += saved.problems
+    return found
+
+
+def _saved_in(notebook: Path, pristine: Pristine, exercise: Exercise, names: Sequence[str]) -> Answers:
+    found = Answers()
     try:
         cells = pristine.recognized(notebooks.read(notebook.read_bytes())[0])
     except (OSError, notebooks.Unreadable) as error:

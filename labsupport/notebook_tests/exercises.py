@@ -22,6 +22,8 @@ import pytest
 from labsupport import locations
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LabError, LearnerError
+from labsupport.grading import renamed
+from labsupport.grading.intake.names import printable
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import history, record
@@ -33,6 +35,7 @@ from labsupport.questions.question import checked
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
 SKIP_REASON = "not started"
+RENAMED = "renamed notebook"
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -50,6 +53,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     plugins = metafunc.config.pluginmanager
     if not plugins.has_plugin(name := "not started"):
         plugins.register(_NotStarted(folder), name)
+        plugins.register(_Renamed(), RENAMED)
     if required and os.environ.get(STARTED_VARIABLE, "") in ("", "0"):
         if not plugins.has_plugin(name := f"left out of {folder}"):
             plugins.register(_LeftOut(folder, [lesson for lesson in lessons if lesson not in required]), name)
@@ -97,6 +101,20 @@ class _NotStarted:
         terminalreporter.write_line("\n".join(lines), yellow=True)
 
 
+class _Renamed:
+    """A plugin that names the notebooks which were tested in place of the course's own."""
+
+    def __init__(self) -> None:
+        self._lines: dict[object, None] = {}
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self._lines |= {line: None for name, line in report.user_properties if name == RENAMED}
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        for line in self._lines:
+            terminalreporter.write_line(str(line), yellow=True)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Test each exercise once, although a working folder has two test files for the same notebooks."""
     first: dict[object, pytest.Item] = {}
@@ -115,6 +133,10 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
         best = _best_result(_folder_of(request.module), lesson, exercise)
     except LabError as error:
         best = Result(Outcome.UNKNOWN, str(error))
+    if best.renamed:
+        original = f"{Path(lesson.notebook).name}.ipynb"
+        line = f"Tested {printable(best.renamed)}, because {original} is missing or has no answer."
+        request.node.user_properties.append((RENAMED, line))
     if best.outcome is Outcome.UNKNOWN:
         pytest.fail(best.text, pytrace=False)
     return best
@@ -135,12 +157,13 @@ def _best_result(folder: Path, lesson: Lesson, exercise: Exercise) -> Result:
     recorded = history.recorded(record.path_in(folder))
     for candidate in (dataclasses.replace(one, history=recorded) for one in found.candidates):
         judged = kernel.judge(candidate, (folder / lesson.notebook).parent, lesson.modules())
+        judged = dataclasses.replace(judged, renamed=candidate.renamed)
         if judged.outcome is Outcome.PASS:
             return judged
         if judged.outcome is not Outcome.NOT_STARTED:
             results.append(judged)
         elif not candidate.may_be_untouched:
-            unfinished.append(Result(Outcome.FAIL, judged.text))
+            unfinished.append(Result(Outcome.FAIL, judged.text, renamed=judged.renamed))
     results.sort(key=lambda one: -one.credit)
     results += [Result(Outcome.FAIL, problem) for problem in found.problems]
     untouched = f"NOT STARTED {exercise.id} · {exercise.title}\n  The saved notebook has no answer to this exercise."
@@ -154,7 +177,7 @@ def _folder_of(module: object) -> Path:
 
 
 def _is_released(lesson: Lesson, folder: Path) -> bool:
-    if (folder / f"{lesson.notebook}.ipynb").exists():
+    if (folder / f"{lesson.notebook}.ipynb").exists() or any(renamed.copies(lesson, folder)):
         return True
     return not catalogue.is_stop(lesson.number) and conversion.unedited(lesson) is not None  # The tour is optional.
 

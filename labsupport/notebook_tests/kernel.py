@@ -40,11 +40,12 @@ _lab_result = [_lab_card.verdict.outcome.value, _lab_card.text(), _lab_card.verd
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """The outcome of an answer, the text that explains it, and its partial credit."""
+    """The outcome of an answer, the text that explains it, its partial credit, and its `Candidate.renamed`."""
 
     outcome: Outcome
     text: str
     credit: float = 0.0
+    renamed: str = ""
 
 
 def judge(candidate: Candidate, folder: Path, modules: Sequence[str]) -> Result:

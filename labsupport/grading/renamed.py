@@ -1,0 +1,56 @@
+"""Find the notebooks in a learner's folder that stand for a lesson, although the learner may have renamed them.
+
+If a lesson's notebook is missing or has no answer, the notebooks beside it that have one of its exercises count too.
+`pack` and the tests of a learner's answers both follow this rule, so that a learner submits what was tested.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from labsupport.checks.exercise import Lesson
+from labsupport.grading.assembly import notebooks
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.intake import ungraded
+from labsupport.grading.intake.reader import CELL_ID
+from labsupport.lessons import catalogue
+
+
+def notebooks_of(pristine: Pristine, folder: Path) -> list[Path]:
+    """Return the existing notebooks that stand for a lesson. The one with the lesson's own name comes first."""
+    original = folder / f"{pristine.lesson.notebook}.ipynb"
+    others = list(copies(pristine.lesson, folder))
+    if not original.is_file():
+        return [path for path in others if _may_have_answer(pristine, path)] or others
+    if not others or _may_have_answer(pristine, original):
+        return [original]
+    return [original, *(path for path in others if _may_have_answer(pristine, path))]
+
+
+def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:
+    """Yield the learner's own notebooks, beside the place of a lesson's notebook, that have one of its exercises."""
+    given = {folder / f"{one.notebook}.ipynb" for one in (lesson, *catalogue.assignable(), *catalogue.UNGRADED)}
+    for path in sorted((folder / lesson.notebook).parent.glob("*.ipynb")):
+        if path not in given and not path.name.startswith(".") and _has_exercise(lesson, path):
+            yield path
+
+
+def _has_exercise(lesson: Lesson, path: Path) -> bool:
+    try:
+        data = path.read_bytes()
+        cells, _ = notebooks.read(data)
+    except OSError:
+        return False
+    except notebooks.Unreadable:
+        return ungraded.has_task(lesson, {found.decode() for found in CELL_ID.findall(data)})
+    return ungraded.has_task(lesson, {cell.name for cell in cells}, {cell.source.strip() for cell in cells})
+
+
+def _may_have_answer(pristine: Pristine, path: Path) -> bool:
+    """Return whether a notebook has an answer, or is unreadable, which its user then reports."""
+    try:
+        cells, _ = notebooks.read(path.read_bytes())
+    except (OSError, notebooks.Unreadable):
+        return True
+    return any(answer.has_work for answer in pristine.assemble(pristine.recognized(cells)))

@@ -1,0 +1,95 @@
+"""`pack` and the tests of answers use the same notebooks: the original if it has an answer, and else its copies."""
+
+import random
+import shutil
+import zipfile
+
+import nbformat
+import pytest
+from nbformat.v4 import new_code_cell, new_notebook
+
+from labsupport import cli, environment, locations
+from labsupport.lessons import catalogue
+from labsupport.notebook_tests import answers
+from tests import given
+from tests.notebook_tests.learner import outcomes, run
+from tests.workspace.editions import edit, sources
+
+STORES = "tour/4_key_value_stores.ipynb"
+NOTEBOOKS = {"T.4": STORES, "00.1": "00_start_here.ipynb"}
+
+
+@pytest.fixture
+def lessons(tmp_path, monkeypatch):
+    monkeypatch.setattr(locations, "INSTALLED", True)
+    monkeypatch.setattr(environment, "enter", lambda argv: None)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / locations.RECORD_FILE).write_text("{}")
+    return shutil.copytree(given.lessons(), tmp_path / "lessons")
+
+
+def save(path, exercise, state):
+    """Save a version of an exercise's notebook, or a scratch notebook that only defines the same names."""
+    cell = f"x-{exercise.replace('.', '-')}"
+    right = sources(given.ROOT / "solutions" / NOTEBOOKS[exercise])[cell]
+    shutil.copy(given.path(f"lessons/{NOTEBOOKS[exercise]}"), path)
+    if state == "right":
+        edit(path, **{cell: right})
+    elif state == "half-finished":
+        edit(path, **{cell: f"def {catalogue.find(exercise).takes[0]}(:"})
+    elif state == "scratch":
+        nbformat.write(new_notebook(cells=[new_code_cell(right)]), path)
+    elif state == "empty":
+        path.write_text("")
+    elif state == "missing":
+        path.unlink()
+
+
+def packed(name):
+    cli.main(["pack", name, "--out", "work.zip"])
+    with zipfile.ZipFile("work.zip") as archive:
+        return {member.rpartition("/")[2] for member in archive.namelist()}
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_an_answer_is_packed_and_tested_wherever_it_is_unless_the_original_has_one(lessons, seed):
+    draw = random.Random(seed)
+    exercise = catalogue.find([*NOTEBOOKS][seed % 2])
+    original = lessons / NOTEBOOKS[exercise.id]
+    state = ["missing", "blank", "right", "half-finished"][seed // 2 % 4]
+    save(original, exercise.id, state)
+    others = {"mine [ada].ipynb": draw.choice(["right", "half-finished"]), "Untitled.ipynb": "scratch"}
+    others[f"{original.stem}-Copy1.ipynb"] = draw.choice(["blank", "right", "empty"])
+    for name, other in others.items():
+        save(original.with_name(name), exercise.id, other)
+    answered = {name for name, other in others.items() if other in ("right", "half-finished")}
+    expected = answered if state in ("missing", "blank") else set()
+
+    number = catalogue.lesson_of(exercise.id)
+    files = packed(catalogue.name_of(number))
+    assert (files & {*others}, original.name in files) == (expected, state != "missing")
+    [lesson] = [one for one in catalogue.assignable() if one.number == number]
+    found = answers.find(lessons, lesson, exercise)
+    assert ({one.renamed for one in found.candidates} - {""}, found.problems) == (expected, [])
+
+
+def test_a_renamed_notebook_without_an_answer_is_not_missed(lessons):
+    (lessons / "00_start_here.ipynb").rename(lessons / "mine.ipynb")
+    assert packed("00") == {"mine.ipynb"}
+    assert not answers.find(lessons, catalogue.lesson("00"), catalogue.find("00.1")).problems
+
+
+def test_a_damaged_renamed_notebook_is_reported(lessons, capsys):
+    mine = (lessons / STORES).rename(lessons / "tour/mine.ipynb")
+    mine.write_bytes(mine.read_bytes()[:-100])
+    assert cli.main(["pack", "tour"]) != 0
+    assert "mine.ipynb cannot be graded" in capsys.readouterr().err
+
+
+def test_pytest_tests_a_renamed_notebook_of_the_tour_and_names_it(tmp_path):
+    course = given.copy_course(tmp_path / "course", "tests/")
+    save(course / "lessons/tour/ada.ipynb", "T.4", "right")
+    save(course / "lessons" / STORES, "T.4", "missing")
+    done = run(course, "-m", "labsupport", "pytest", "lessons", "-k", "T.4 or T.5")
+    assert outcomes(done.stdout) == {"T.4": "PASSED", "T.5": "SKIPPED"}, done.stdout + done.stderr
+    assert done.stdout.count("Tested ada.ipynb, because 4_key_value_stores.ipynb is missing or has no answer.") == 1
