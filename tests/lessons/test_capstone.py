@@ -155,3 +155,23 @@ def test_the_dual_write_loses_an_order_and_the_outbox_none(seed):
             if cell.id in endings:
                 cell.source += f"\n{endings[cell.id]}"
                 book.execute_cell(index)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("scratch")
+@pytest.mark.parametrize("live", ["live", "live-outbox"])
+def test_the_slowest_shop_ends_without_a_warning_after_any_outage(live):
+    path = catalogue.solved_notebook(catalogue.lesson("14"))
+    with opened(path, path.parent) as book:
+        indexes = {cell.id: index for index, cell in enumerate(book.nb.cells)}
+        book.execute_cell([indexes[name] for name in ("setup", "tell", "save-then-tell", "play-shop", "x-14-1")])
+        book.inject(f"import sys; sys.path.append({str(ROOT)!r}); from tests.lessons import test_tour_live")
+        book.inject("has_passed = bool")
+        book.nb.cells[indexes[live]].source += """
+delay = [each for each in widgets.widget._instances.values() if isinstance(each, widgets.IntSlider)][-1]
+delay.value = delay.max
+test_tour_live.end_during_outage(panel, *outage)"""
+        for outage in [("pause", "server"), ("kill", "server"), ("pause", "process")]:
+            book._display_id_map.clear()
+            book.inject(f"outage = {outage}")
+            book.execute_cell(indexes[live])

@@ -2,14 +2,18 @@
 
 import os
 import random
+import threading
 import time
 
 import psutil
 import pytest
 
 from labsupport.lessons import catalogue
+from labsupport.view.panels.parts import ClientPart
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
+from tests.lessons.shown import complaints
 from tests.lessons.test_tour import assert_as_described, cells_of
+from tests.lessons.tour_attempts import NEEDS
 from tests.waiting import until
 
 pytestmark = pytest.mark.usefixtures("scratch")
@@ -21,7 +25,7 @@ ACTIONS = {
 }
 
 
-# The next three functions run in the notebook's kernel, at the end of its live cell.
+# The next four functions run in the notebook's kernel, at the end of its live cell.
 
 
 def meddle(panel, seed, count):
@@ -36,6 +40,19 @@ def restart_everything(panel):
     panel.notes.clear()
     panel.order("restart everything")
     until(lambda: "restart everything: done" in panel.notes, "the restart")
+
+
+def end_during_outage(panel, action, kind):
+    """Inject a fault into every box of one kind, and end the experiment once each client has run into it."""
+    for box in panel._system.boxes({}):
+        if box.kind == kind:
+            panel._apply(action, box.name)
+    for client in panel._system._of(ClientPart):
+        has_begun = threading.Event()
+        client.submit(lambda client=client, has_begun=has_begun: (has_begun.set(), client.call()))
+        until(lambda client=client, has_begun=has_begun: has_begun.is_set() or client.is_in_call, "a call")
+    panel.close()
+    assert "had not returned" not in panel.text(), (action, kind, panel.text())
 
 
 def try_to_lose_an_order(seed, panel, accepted, store, customers, waiting, **_):
@@ -92,6 +109,7 @@ def test_all_cells_work_after_a_wrecked_experiment_which_returns_after_clean_up(
         run(*names[: names.index("live") + 1])
         run(*names[1:])
         assert_as_described([book.nb.cells[index] for index in indexes.values()], stop, "pass")
+        assert book.value("panel._system.unfinished") == []
 
         live = book.nb.cells[indexes["live"]]
         live.source = cells_of(stop)[indexes["live"]].source + (
@@ -106,3 +124,17 @@ def test_all_cells_work_after_a_wrecked_experiment_which_returns_after_clean_up(
         until(
             lambda: not [name for name in book.value(threads) if name.startswith(("panel", "reading"))], "the threads"
         )
+
+
+@pytest.mark.parametrize("number", [1, *(pytest.param(each, marks=pytest.mark.long) for each in range(2, 8))])
+def test_an_experiment_ends_without_a_warning_after_any_outage(number):
+    path = catalogue.solved_notebook(catalogue.TOUR[number - 1])
+    with opened(path, path.parent) as book:
+        indexes = with_ending(book, "end_during_outage(panel, *outage)")
+        book.execute_cell([indexes[name] for name in NEEDS[number].split()])
+        outages = [("pause", "server"), ("kill", "server"), ("pause", "process")]
+        for outage in outages + [("cut off", "server")] * (number == 4):
+            book._display_id_map.clear()
+            book.inject(f"outage = {outage}", pop=True)
+            book.execute_cell(indexes["live"])
+            assert complaints([book.nb.cells[indexes["live"]]]) == []

@@ -1,7 +1,9 @@
 """A panel stops only what it started: however it ends, a client's call is never cut short."""
 
+import html
 import threading
 import time
+import types
 
 import pytest
 import redis
@@ -10,7 +12,28 @@ from labsupport import Panel, Proxy, spawn
 from labsupport.view import open_views
 from labsupport.view.charts.readings import Readings
 from labsupport.view.panels import system_target
+from tests.kernels import lab_variables, started_kernel
 from tests.waiting import until
+
+BLOCKED = """import threading
+from labsupport import Panel, clean_up
+from labsupport.view.panels import system_target
+system_target.CLIENT_TIMEOUT_S = 0.05
+has_begun = threading.Event()
+def consumer():
+    has_begun.set()
+    threading.Event().wait()
+panel = Panel([consumer])
+panel.call(consumer)
+panel.play(keep_running=True)
+has_begun.wait()"""
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("ending")
+    with started_kernel(folder, lab_variables(folder)) as kernel:
+        yield kernel
 
 
 @pytest.fixture(autouse=True)
@@ -76,6 +99,71 @@ def test_an_experiment_repairs_what_a_call_needs_and_stops_it_only_afterwards(se
     panel.close()
     assert seen == [10, "running"]
     assert has_ended(panel, transfer) and network.closed and not running.running
+
+
+def test_one_deadline_covers_all_clients_and_only_those_in_a_call_are_named(monkeypatch, capsys):
+    monkeypatch.setattr(system_target, "CLIENT_TIMEOUT_S", 1000)
+    may_return = {name: threading.Event() for name in ("first", "<second>", "busy", "idle")}
+    clients = {name: lambda name=name: may_return[name].wait() for name in may_return}
+    for name, client in clients.items():
+        client.__name__ = name
+    panel = Panel([list(clients.values())])
+    panel.play()
+    parts = {name: panel._system.client(client) for name, client in clients.items()}
+    for name in ("first", "<second>", "busy"):
+        panel.call(clients[name])
+        until(lambda name=name: parts[name].is_in_call, "the call")
+    waits = []
+
+    def join(timeout_s):
+        """Let a long wait pass at once, during which the busy client returns."""
+        waits.append(timeout_s)
+        if timeout_s > 1:
+            may_return["busy"].set()
+            until(lambda: not parts["busy"].thread.is_alive(), "the busy client")
+
+    clock = types.SimpleNamespace(monotonic=lambda: sum(waits))
+    monkeypatch.setattr(system_target, "time", clock)
+    for part in parts.values():
+        monkeypatch.setattr(part.thread, "join", join)
+    panel.close()
+    assert 1000 <= sum(waits) < 1001
+    names = f"had not returned: {parts['first'].name}, {parts['<second>'].name}."
+    assert names in capsys.readouterr().err and names in panel.text() and html.escape(names) in panel.html()
+    panel.close()
+    assert capsys.readouterr().err == ""
+    for event in may_return.values():
+        event.set()
+
+
+def test_a_client_that_ends_its_own_experiment_is_not_named(capsys):
+    def last():
+        panel.close()
+
+    panel = Panel([last])
+    panel.play()
+    panel.call(last)
+    until(lambda: has_ended(panel, last), "the client's thread to end")
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize(
+    ("code", "cell", "is_printed"),
+    [
+        ("pass", "next", True),
+        ("pass", "live", True),
+        ("panel.close()", "0123abcd", True),
+        ("clean_up()", "0123abcd", True),
+        ("pass", "", False),  # This is how testbook and the grader run a cell.
+    ],
+)
+def test_the_cell_that_ends_an_experiment_names_its_blocked_client(kernel, code, cell, is_printed):
+    assert not kernel.run(BLOCKED, "live").error
+    output = kernel.run(code, cell)
+    assert (output.stdout, output.error) == ("", "")
+    assert output.stderr.count("had not returned: consumer.") == is_printed
+    later = kernel.run("print(panel.text())", "later")
+    assert "had not returned: consumer." in later.stdout and later.stderr == ""
 
 
 @pytest.mark.parametrize("nothing", [{"value": None}, {}])

@@ -195,8 +195,12 @@ class Panel(Live):
     def play(self, *knobs: Any, keep_running: bool = False) -> None:
         """Display the panel below a row of ipywidgets, as an experiment that lasts until you run another cell.
 
-        The panel then repairs its servers, waits up to 5 s for each client's call, stops its processes and proxies, and
-        leaves its last picture. Its button *End* does the same. No call is aborted, so give a blocking one a timeout.
+        The panel then repairs its servers, waits up to 10 s in all for its clients' calls, stops its processes and
+        proxies, and leaves its last picture. Its button *End* does the same. No call is aborted, so give a blocking one
+        a timeout. The panel names the clients that have not returned, because they may still take jobs.
+
+        The knobs also work while a cell runs. Their callbacks then run in another thread, so they should not share a
+        connection or a lock with your cells. Let a callback open its own connection.
 
         Args:
             knobs: The widgets.
@@ -261,10 +265,18 @@ class Panel(Live):
         self.show()
         with contextlib.ExitStack() as steps:  # These run from the last to the first, even after an interrupt.
             if self._performance:
+                steps.callback(self._name_unfinished_calls, self._performance)
                 steps.callback(self._target.reset)
                 steps.callback(self._performance.end)
             steps.callback(self._experiment.close)
             steps.callback(self._target.close)
+
+    def _name_unfinished_calls(self, performance: Performance) -> None:
+        if self._system and self._system.unfinished and self._last_views:
+            warning = panel_page.unfinished_calls(self._system.unfinished)
+            html, text = self._last_views
+            self._last_views = (panel_page.alert(warning) + html, f"{warning}\n{text}")
+            performance.warn(warning)
 
     def _abandon(self) -> None:
         """End a panel that was never displayed, and the processes that have no card because of it."""

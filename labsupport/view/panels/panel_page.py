@@ -39,6 +39,21 @@ def of_system(system: Any, experiment: Experiment, is_live: bool = False, notice
     )
 
 
+def unfinished_calls(clients: Sequence[str]) -> str:
+    """Return the warning about the clients that the end of an experiment has left in a call."""
+    return (
+        f"When the last experiment ended, these clients had not returned: {', '.join(clients)}.\n"
+        "A call is never aborted, so it may still take a job or change data that later cells use.\n"
+        "What to do: give each blocking call a short timeout. To end the calls now, restart the kernel."
+    )
+
+
+def alert(text: str) -> str:
+    """Return a warning that stands above a page, as HTML."""
+    lines = "<br>".join(map(escape, text.splitlines()))
+    return f'<div class="lab-panel {NO_MATH}"><div role="alert"><p>{lines}</p></div></div>'
+
+
 def framed(
     picture: str,
     experiment: Experiment,

@@ -144,6 +144,10 @@ class ClientPart(Part):
     def state(self) -> str:
         return "running"
 
+    @property
+    def is_in_call(self) -> bool:
+        return self._began is not None and self.thread.is_alive()
+
     def box(self) -> Box:
         began = self._began
         waited_s = time.monotonic() - began if began else 0.0

@@ -11,6 +11,7 @@ import contextlib
 import contextvars
 import json
 import re
+import sys
 import threading
 import time
 from collections.abc import Sequence
@@ -114,9 +115,19 @@ class Performance:
 
     def end(self) -> None:
         """Replace the widgets with the panel's last picture, which needs no kernel."""
+        self._show_still()
+        self._undo.close()
+
+    def warn(self, text: str) -> None:
+        """Show the last picture again, which now has a warning, and print the warning where the reader is."""
+        self._show_still()
+        # A click's output is not shown. A program such as testbook sends no ID, and may compare the cell's output.
+        if running_cell_id() or not self._handle:
+            print(text, file=sys.stderr, flush=True)
+
+    def _show_still(self) -> None:
         if self._handle:
             self._context.run(self._handle.update, self._still(), raw=True)
-        self._undo.close()
 
 
 def keep_knobs_in_view() -> None:

@@ -25,7 +25,7 @@ from labsupport.view.panels.system_map import Box, Dot, SystemMap, Wire
 
 DOT_LIFETIME_S = 0.8
 LABEL_LIFETIME_S = 3.0
-CLIENT_TIMEOUT_S = 5.0  # The end of an experiment waits this long for a call that is in progress.
+CLIENT_TIMEOUT_S = 10.0  # The end of an experiment waits this long for all the calls that are in progress.
 
 _open: list[SystemTarget] = []
 _dot_numbers = itertools.count()
@@ -55,6 +55,7 @@ class SystemTarget(Target):
         super().__init__(system)
         self.parts: dict[str, Part] = {}
         self.takes_any_process = False
+        self.unfinished: list[str] = []  # These clients were still in a call when `reset` stopped waiting.
         self._handed_over: list[Any] = []
         self._places: dict[str, tuple[int, float]] = {}
         self._labeled: set[str] = set()  # A request in these boxes would be mistaken for their reading.
@@ -292,6 +293,7 @@ class SystemTarget(Target):
         try:
             self._finish_calls()
         finally:
+            self.unfinished = [part.name for part in self._other_clients() if part.is_in_call]
             for part in self._own(ProcessPart):
                 part.subject._discard()
             for part in self._own(ProxyPart):
@@ -303,7 +305,7 @@ class SystemTarget(Target):
 
         A call is never aborted, because even one that is blocked may be in the middle of a job.
         """
-        threads = [part.thread for part in self._of(ClientPart) if part.thread is not threading.current_thread()]
+        threads = [part.thread for part in self._other_clients()]
         for thread in threads:
             thread.join(TICK_S)
         if not any(thread.is_alive() for thread in threads):
@@ -315,8 +317,13 @@ class SystemTarget(Target):
             if not part.subject.closed:
                 part.subject.heal()
         self._repair_servers()
+        deadline = time.monotonic() + CLIENT_TIMEOUT_S
         for thread in threads:
-            thread.join(CLIENT_TIMEOUT_S)
+            thread.join(max(0.0, deadline - time.monotonic()))
+
+    def _other_clients(self) -> list[ClientPart]:
+        """Return the clients, except for one that is itself ending the experiment."""
+        return [part for part in self._of(ClientPart) if part.thread is not threading.current_thread()]
 
     def _own(self, kind: type) -> list[Any]:
         return [part for part in self._of(kind) if part.subject not in self._handed_over]
