@@ -6,7 +6,6 @@ not depend on which feature a notebook happens to use first. A hook that fails i
 
 from __future__ import annotations
 
-import contextvars
 import enum
 import functools
 import sys
@@ -100,17 +99,11 @@ def shield_cells(shell: Any) -> None:
     if "trigger" in vars(shell.events):
         return
     trigger = shell.events.trigger
-    request = shell.get_parent()
 
     def shielded(event: str, *arguments: Any, **options: Any) -> None:
-        nonlocal request
-        if threading.current_thread() is threading.main_thread():
-            if event == EVENT_OF[BeforeCell]:
-                request = shell.get_parent()
-        elif event in (EVENT_OF[BeforeRequest], EVENT_OF[AfterRequest]) and (is_in_cell(shell) or is_blocked(shell)):
-            if is_in_cell(shell):
-                # The cell's own threads print to the latest request. The empty context leaves this thread's as it is.
-                contextvars.Context().run(shell.set_parent, request)
+        is_request = event in (EVENT_OF[BeforeRequest], EVENT_OF[AfterRequest])
+        is_main = threading.current_thread() is threading.main_thread()
+        if is_request and not is_main and (is_in_cell(shell) or is_blocked(shell)):
             _run(_hooks_of(shell), BeforeRequest if event == EVENT_OF[BeforeRequest] else AfterRequest)
             return
         trigger(event, *arguments, **options)
