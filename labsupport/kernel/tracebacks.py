@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import linecache
 import os
 import site
 import sys
@@ -51,6 +52,27 @@ def install(shell: Any) -> None:
 
     shell.showtraceback = show  # Widgets' callbacks and %run call this too, and bypass a custom exception handler.
     shell.register_magic_function(tb)
+    _point_at_failing_lines()
+
+
+def _point_at_failing_lines() -> None:
+    """Keep IPython from taking a cell, which has no file, for a source file that is too long to analyze.
+
+    For such a file, IPython 9.13 to 9.19 mark the last line that ran, as in a ``finally`` block, and fold no recursion.
+    """
+    ultratb: Any = sys.modules.get("IPython.core.ultratb")
+    count_lines = getattr(ultratb, "get_line_number_of_frame", None)
+    if count_lines is None or count_lines.__module__ == __name__:
+        return
+
+    def count_lines_or_one(frame: FrameType) -> int:
+        try:
+            return count_lines(frame)
+        except OSError:
+            # After 0, IPython searches for the source itself, which fails for some valid cells.
+            return 1 if linecache.getlines(frame.f_code.co_filename) else 0
+
+    ultratb.get_line_number_of_frame = count_lines_or_one
 
 
 def chain(error: BaseException) -> Iterator[BaseException]:
