@@ -8,9 +8,11 @@
 const ACK_TIMEOUT_MS = 5000;
 // A view says that an action waits for the running cell if the kernel has not acknowledged it within this time.
 const WAIT_NOTICE_MS = 1500;
-const WAITING = "Your click waits until the running cell has finished. To end that cell, interrupt the kernel.";
+const WAITING = "Your click waits until the running cell has finished.";
+const INTERRUPT = "To end that cell, interrupt the kernel.";
+const INTERRUPT_IN_VS_CODE = "Interrupt ends that cell, but can also end this notebook's servers and processes.";
 // Only JupyterLab and Notebook let a widget see whether a cell is running.
-const WAITING_OR_STOPPED = `${WAITING} If no cell is running, the kernel has stopped, so run the cells again.`;
+const OR_STOPPED = "If no cell is running, the kernel has stopped, so run the cells again.";
 // An action in a data-auto attribute is sent this long after the page that contains it was displayed.
 const AUTO_STEP_MS = 600;
 // JupyterLab pauses for this long between two attempts to find a widget's model.
@@ -83,11 +85,13 @@ function createActionSender(model, page) {
   // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
   function handleAckTimeout(isOverdue) {
     const cells = model.widget_manager.context?.model.cells;
+    const seesCells = cells?.length > 0; // VS Code's list is always empty.
     // Without the cells, a slow action looks the same, so it gets the longer timeout.
-    const mayBeBusy = cells ? [...cells].some(cell => cell.executionState === "running") : isOverdue;
+    const mayBeBusy = seesCells ? [...cells].some(cell => cell.executionState === "running") : isOverdue;
     if (!mayBeBusy && isOverdue) return setUnresponsive(true);
     if (mayBeBusy && !notice.isConnected && !page.closest(".lab-silent, .jupyter-widgets-disconnected")) {
-      notice.textContent = cells ? WAITING : WAITING_OR_STOPPED;
+      const advice = document.body.matches("[class*=vscode-]") ? INTERRUPT_IN_VS_CODE : INTERRUPT;
+      notice.textContent = seesCells ? `${WAITING} ${advice}` : `${WAITING} ${advice} ${OR_STOPPED}`;
       page.after(notice);
     }
     ackTimer = setTimeout(handleAckTimeout, ACK_TIMEOUT_MS - WAIT_NOTICE_MS, true);

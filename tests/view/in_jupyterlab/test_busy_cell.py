@@ -31,7 +31,7 @@ WAITS = {
     7: ("Pause api", "retry(lambda: order_card('my-order', 'Ada'))"),
 }
 REPAIRS = {"Pause": "Resume", "Kill": "Restart", "Cut": "Heal"}
-RUNS_A_CELL = {"context": {"model": {"cells": [{"executionState": "running"}]}}}
+RUNS_A_CELL = [{"executionState": "running"}]
 OWN_LAYOUT = """import time, ipywidgets as widgets
 from labsupport import Panel, spawn
 process = spawn(time.sleep, 600)
@@ -102,28 +102,56 @@ greet.on_click(wait)"""
     expect(output).to_contain_text("Figures: 1")
 
 
-@pytest.mark.parametrize(
-    ("manager", "layout", "notices"),
-    [
-        (RUNS_A_CELL, "", [1, 1]),
-        (RUNS_A_CELL, "jupyter-widgets-disconnected", [0, 0]),  # The view was saved by an earlier kernel.
-        ({}, "", [0, 1]),  # In VS Code, a kernel that is only slow looks like one that runs a cell.
-    ],
-)
-def test_the_notice_needs_a_reason_to_blame_a_cell(new_context, manager, layout, notices):
-    render = """async ([script, widget_manager]) => {
+def after_unanswered_click(new_context, cells, *, body="", layout="", status="busy"):
+    """Return the notice and whether the view is marked as stopped, after each of a click's first two timeouts."""
+    render = """async ([script, cells, status]) => {
         const view = await import(URL.createObjectURL(new Blob([script], {type: "text/javascript"})));
         const get = () => '<p class="lab-ended" hidden></p><button data-do="go">Go</button>';
+        const listeners = [];
+        const sessionContext = {statusChanged: {connect: each => listeners.push(each)}, kernelChanged: {connect() {}}};
+        // JupyterLab's list of cells is no array. VS Code has such a list too, which is always empty.
+        const list = {length: cells?.length, [Symbol.iterator]: () => cells.values()};
+        const widget_manager = cells ? {context: {model: {cells: list}, sessionContext}} : {};
         view.default.render({model: {widget_manager, get, on() {}, send() {}}, el: document.querySelector("div")});
         const timers = [];
         window.setTimeout = (callback, _, ...values) => timers.push(() => callback(...values));
         document.querySelector("button").click();
-        return [1, 2].map(() => (timers.shift()(), document.querySelectorAll(".lab-waiting").length));
+        for (const listener of listeners) listener(sessionContext, status);
+        return [1, 2].map(() => {
+            timers.shift()();
+            return [document.querySelector(".lab-waiting")?.textContent ?? "", !!document.querySelector(".lab-silent")];
+        });
     }"""
     with new_context() as context:
         page = context.new_page()
-        page.set_content(f'<div class="{layout}"></div>')
-        assert page.evaluate(render, [Path(live.__file__).with_suffix(".js").read_text("utf-8"), manager]) == notices
+        page.set_content(f'<body class="{body}"><div class="{layout}"></div></body>')
+        return page.evaluate(render, [Path(live.__file__).with_suffix(".js").read_text("utf-8"), cells, status])
+
+
+@pytest.mark.parametrize(
+    ("cells", "options", "notices", "is_stopped"),
+    [
+        (RUNS_A_CELL, {}, [True, True], False),
+        # The view was saved by an earlier kernel.
+        (RUNS_A_CELL, {"layout": "jupyter-widgets-disconnected"}, [False, False], False),
+        ([{"executionState": "idle"}], {}, [False, False], True),
+        # Without the cells, a kernel that is only slow looks like one that runs a cell.
+        (None, {}, [False, True], False),
+        ([], {"body": "vscode-dark"}, [False, True], False),
+        ([], {"body": "vscode-dark", "status": "dead"}, [False, False], True),
+    ],
+)
+def test_the_notice_needs_a_reason_to_blame_a_cell(new_context, cells, options, notices, is_stopped):
+    states = after_unanswered_click(new_context, cells, **options)
+    assert [bool(notice) for notice, _ in states] == notices
+    assert states[-1][1] == is_stopped
+
+
+def test_in_vs_code_the_notice_warns_of_interrupt_and_allows_for_a_stopped_kernel(new_context):
+    notice, _ = after_unanswered_click(new_context, [], body="vscode-light")[-1]
+    assert "can also end this notebook's servers" in notice and "the kernel has stopped" in notice
+    notice, _ = after_unanswered_click(new_context, RUNS_A_CELL)[-1]
+    assert notice.endswith("To end that cell, interrupt the kernel.")
 
 
 def test_without_subshells_the_panel_says_that_a_click_waits(open_notebook, screenshot, tmp_path):
