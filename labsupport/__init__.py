@@ -167,7 +167,7 @@ def _extend_kernel() -> None:
         return
     shell._has_labsupport = True  # Reloading this module must not add the hooks again.
     hooks = ("processes.stop_button", "processes.widget_callbacks", "notebook.error_advice", "notebook.stale_protobuf")
-    for module in (*hooks, "notebook.check_magic"):
+    for module in (*hooks, "notebook.interrupts", "notebook.check_magic"):
         importlib.import_module(f"labsupport.{module}").install(shell)
     if importlib.import_module("labsupport.locations").enclosing_course():  # Another project keeps its own `psql`.
         importlib.import_module("labsupport.processes.tool_launchers").add_to_path()

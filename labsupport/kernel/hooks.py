@@ -31,6 +31,7 @@ class BeforeCell(Slot):
     """These hooks get IPython's `ExecutionInfo`, before the cell is parsed."""
 
     STOP_BUTTON = "prepare the stop button"  # processes.stop_button
+    EDITOR_INTERRUPT = "watch for an interrupt"  # notebook.interrupts, which wraps the stop button's handler
     EXPERIMENTS = "end the live experiment"  # view.panels.performance
     PANEL_CONTROLS = "keep the panels' controls working during the cell"  # view.panels.subshell
     GENERATED_MODULES = "read the modules that protoc has generated"  # notebook.stale_protobuf
@@ -49,6 +50,7 @@ class AfterCell(Slot):
     RAN_CELLS = "note how the cell ended"  # notebook.ran_cells
     # Advice belongs directly below the traceback, and must describe the servers before a later hook restores them.
     ERROR_ADVICE = "add advice to the error"  # notebook.error_advice
+    EDITOR_INTERRUPT = "list what the interrupt has ended"  # notebook.interrupts
     GENERATED_MODULES = "compare the modules that protoc has generated"  # notebook.stale_protobuf
     CALLBACK_OUTPUT = "make room for the output of the cell's widgets"  # processes.widget_callbacks
     WATCHED_MESSAGES = "draw the cell's messages"  # workbench.watch
