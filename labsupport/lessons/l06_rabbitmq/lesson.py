@@ -267,11 +267,12 @@ LESSON = Lesson(
                     question=(
                         "The connection breaks while you are publishing `jam`. What is `pending[0]` when the "
                         "`except` block runs? What would the outer loop do if it got another turn, and how often while "
-                        "the broker is still down?"
+                        "the broker is still down? Which settings of the old channel does a new one have?"
                     ),
                     hint=(
                         "After an `AMQPConnectionError`, sleep briefly instead of raising it, so that the outer loop "
-                        "connects again. An order must stay in `pending` until its outcome is known."
+                        "connects again. An order must stay in `pending` until its outcome is known, and each new "
+                        "channel needs confirms."
                     ),
                 ),
             },

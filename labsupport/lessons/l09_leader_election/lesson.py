@@ -21,11 +21,12 @@ LESSON = Lesson(
                     requirements=[1, 2, 6],
                     question="`Highest.on_start` sends `Hello` to every peer: what differs when n3 sends `Election`? "
                     "What happens at n3 after 0.1 seconds unless `on_alive` prevents it? `Coordinator` has no fields, "
-                    "so how does n3 learn the leader's name from it?",
+                    "so how does n3 learn the leader's name from it, and could a timer make n3 forget that name?",
                     passage="The bully algorithm",
                     hint="Send Election to each higher peer, and answer it with Alive. A node that receives Alive "
                     "cancels its timer `announce`, so only the highest node sends Coordinator. Its receivers store "
-                    "the sender in `self.leader`.",
+                    "the sender in `self.leader`. Leave `leader_timeout` for stage 2: unless repeated announcements "
+                    "restart it, it expires and clears `self.leader`.",
                 ),
                 "Detect a crash": StagePlan(
                     "idea",

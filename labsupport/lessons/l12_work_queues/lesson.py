@@ -351,10 +351,10 @@ LESSON = Lesson(
                 "loses_the_message_between_queues": "Your worker acknowledged the original before it published the "
                 "copy. Between those two steps the message is in no queue, so a crash loses it. Publish first, and "
                 "acknowledge after the broker has confirmed the copy, for a dead letter as well as for a retry.",
-                "trusts_the_publish": "Your worker acknowledged the original although the copy never reached a queue. "
-                "By default, RabbitMQ silently drops a message that it cannot route. The publish raises an exception "
-                "only with both publisher confirms and mandatory=True, and that exception must prevent the "
-                "acknowledgement.",
+                "trusts_the_publish": "Your worker removed the original although the copy never reached a queue. "
+                "RabbitMQ returns an unroutable message only if it is mandatory, and basic_publish waits for that "
+                "response only with publisher confirms. Call confirm_delivery() on the channel that publishes, pass "
+                "mandatory=True, and let the resulting exception prevent the acknowledgement.",
                 "drops_headers": "The dead-lettered message lacks some of the original headers or properties. Other "
                 "services depend on them, for example for tracing and deduplication. Republish with the original "
                 "properties, and add your attempt count to the existing headers.",
@@ -406,11 +406,11 @@ LESSON = Lesson(
                     ],
                     requirements=[2, 4, 6],
                     question="Bob's label crashes its worker, and the job server does not reassign the job. What is "
-                    "`request.state` then? Which of your two functions is still running, and can know how many "
-                    "attempts Bob has had?",
+                    "`request.state` then, and what is it if `label` only raises an exception in your worker? Which of "
+                    "your two functions outlives a crash, and can know how many attempts Bob has had?",
                     passage="Gearman",
-                    hint="Count the failures in the client. Submit the text again until the request's state is "
-                    "COMPLETE or it has been FAILED three times.",
+                    hint="Let an exception from label fail the job, and count the failures in the client. Submit the "
+                    "text again until the request's state is COMPLETE or it has been FAILED three times.",
                 ),
                 "Survive a restart": StagePlan(
                     "idea",
@@ -466,9 +466,10 @@ LESSON = Lesson(
                 "expects_a_retry": "Your client gave up on a label after one failure. Gearman does not retry a job "
                 "whose function raised an exception; it reports the state FAILED. Submit the job again, up to three "
                 "attempts in total.",
-                "takes_failed_for_done": "Your client treated a failed job as printed. A failure raises no exception "
-                "in the client and is visible only in the request's state. Let the exception propagate from the "
-                "worker's function, and have the client check for FAILED.",
+                "takes_failed_for_done": "A label that had failed was treated as printed. A job whose function "
+                "returns bytes is COMPLETE, even if it caught an exception, and a FAILED job raises nothing in the "
+                "client. Let the exception propagate from the worker's function, and have the client submit the job "
+                "again if its state is FAILED.",
                 "ends_to_get_a_retry": "Your worker process exited when the label function raised an exception. Every "
                 "failure then costs a process restart and delays the other jobs. Let the exception propagate to the "
                 "Gearman library, which reports the failure and keeps the worker running.",

@@ -190,13 +190,20 @@ WORKER = Exercise(
             "With `auto_ack=True`, the broker deletes a job as soon as it has sent it. Your `basic_ack` then names an "
             "unknown job, so the broker closes the channel. Remove `auto_ack=True`."
         ),
+        "wrong_delivery_tag": (
+            "Your `basic_ack` named no job that was waiting for its acknowledgement. A delivery tag is a number that "
+            "is valid once, and only on the channel that delivered the job. Pass each job's `delivery.delivery_tag` to "
+            "`basic_ack` on that channel, once."
+        ),
     },
     passage="When a worker crashes",
     hints=(
-        "Open a row of the crash table in which the card is missing. Where was the job at the moment of the crash?",
+        "Follow one job through the test case that failed. What does your worker send to Redis and to the broker, and "
+        "in which order? If we killed the worker, where was the job at that moment?",
         "The article's worker did not lose its job when we killed it, because the broker keeps a job until it is "
-        "acknowledged. Look at when that happens in your worker.",
-        "Consume without `auto_ack`. For each job, store the card first, and then acknowledge its delivery tag.",
+        "acknowledged. Compare when and how the two workers acknowledge a job.",
+        "Consume without `auto_ack`. For each job, append the greeting to `cards` first, and then pass "
+        "`delivery.delivery_tag` to `basic_ack`.",
     ),
 )
 

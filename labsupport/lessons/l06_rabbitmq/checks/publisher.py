@@ -214,8 +214,14 @@ class Orders(QueueStage):
                 at=child,
             )
         stored = set(self.drain("orders"))
-        lost = ", ".join(sorted({*reported} - stored))
-        misconceptions = {"promises_before_the_confirm": third in lost and self.publish_count(third) == 1}
+        lost_orders = sorted({*reported} - stored)
+        lost = ", ".join(lost_orders)
+        # The check has dropped the only publish of these orders, so the broker cannot have confirmed them.
+        dropped = [order for order in lost_orders if order in held and self.publish_count(order) == 1]
+        misconceptions = {
+            "no_confirms": any(map(self.was_published_without_confirms, lost_orders)),
+            "promises_before_the_confirm": third in dropped,
+        }
         self.must(
             not lost,
             misconception=misconceptions,
@@ -223,7 +229,7 @@ class Orders(QueueStage):
             expected="every returned order is in the queue",
             got=f"missing: {lost}",
             at=" from publish_orders()",
-            requirement=4,
+            requirement=3 if dropped else 4,
         )
         missing = [order for order in orders if order not in reported]
         misconception = "" if any(self.publish_count(order) > 1 for order in orders) else "one_break_ends_it"
@@ -331,6 +337,12 @@ class Orders(QueueStage):
     def is_publish_of(self, order: str, event: WireEvent) -> bool:
         """Return whether `event` publishes `order`. In place of an order, an AMQP method's name matches that method."""
         return event.name == order or (event.kind == "publish" and event.concerns([order]))
+
+    def was_published_without_confirms(self, order: str) -> bool:
+        """Return whether `order` was last published on a connection that had neither confirms nor a transaction."""
+        publish = self.last_sent("publish", about=order)
+        selects = [event for event in self.events if event.name in ("Confirm.Select", "Tx.Select")]
+        return publish is not None and all(event.origin[:2] != publish.origin[:2] for event in selects)
 
     def publish_count(self, order: str) -> int:
         return sum(self.is_publish_of(order, event) for event in self.events)

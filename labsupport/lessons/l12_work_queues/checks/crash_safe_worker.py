@@ -196,6 +196,10 @@ class Sums(QueueConsumer):
         store_url = self.wire.relay(self.store.url, who)
         return self.launch(who, run_worker, rabbit_url=rabbit_url, store_url=store_url, queue=queue)
 
+    def facts(self) -> list[str]:
+        """Describe the ledger's entry only for a valid job, because a malformed message has no name to look up."""
+        return super().facts() if not self.about or self.about[0] in map(str, self.jobs) else []
+
     def draw(self) -> Job:
         randrange = self.run.random.randrange
         name = f"job-{randrange(16**6):06x}"

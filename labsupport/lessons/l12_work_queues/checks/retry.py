@@ -364,7 +364,7 @@ class Retries(QueueConsumer):
         self.must(
             self.happens(self._dead_letter_of(job)),
             misconception="",
-            sentence=f"{job} never reached {self.dead} after {after}",
+            sentence=f"{job} never reached {self.dead} after {after}{self._remark_on_confirms()}",
             at=self.delivery(job),
         )
         self.must(
@@ -390,10 +390,11 @@ class Retries(QueueConsumer):
         with contextlib.suppress(ChildEnded):  # The worker may exit or wait, as long as the job is not lost.
             self.happens(lambda: self.settled(job) or self.delivered(job) > 1)
         self.kill(self.worker, None, why="the broker requeues all unacknowledged messages")
+        sentence = f"{job} was lost: its copy could not be routed, but the worker removed the original anyway"
         self.must(
             self._copies(),
             misconception="trusts_the_publish",
-            sentence=f"{job} was lost: its copy could not be routed, but the worker removed the original anyway",
+            sentence=sentence + self._remark_on_confirms(),
             expected="the job is still queued",
             got="the job is in no queue",
             at=self.settlement(job),
@@ -547,6 +548,11 @@ class Retries(QueueConsumer):
         """Return a condition that takes messages from the dead-letter queue, and holds once `job` is among them."""
         take = functools.partial(self.source.take, self.dead)
         return self.after_traffic(lambda: any(body == job.body for _, body in iter(take, None)))
+
+    def _remark_on_confirms(self) -> str:
+        """Return a further sentence for a verdict if no worker has asked the broker to respond to its publishes."""
+        is_answered = any(event.name in ("Confirm.Select", "Tx.Select") for event in self.wire.events)
+        return "" if is_answered else ". The worker had not enabled publisher confirms"
 
     def _declared_queues(self) -> set[str]:
         events = self.wire.events[self._queue_start_index :]

@@ -20,6 +20,7 @@ from labsupport.observe.wiretap import Stop
 
 QUEUE = "orders"
 TICK_S = 0.02
+NOT_AN_INTEGER = "required argument is not an integer"  # pika packs a delivery tag with `struct`, which raises this.
 MAX_ROUND_TRIPS = 20  # A job needs fewer, even on a new connection to Redis. A worker that polls is never quiet.
 
 
@@ -176,6 +177,7 @@ class Working(StoreStage):
                 at=self.last_sent("ack"),
                 requirement=3,
             )
+            self.require_valid_tags()
             self.must(
                 self.worker.broke_down,
                 misconception="",
@@ -184,6 +186,28 @@ class Working(StoreStage):
                 requirement=1,
             )
             raise
+
+    def require_valid_tags(self) -> None:
+        """Explain a failure if pika or the broker has refused the argument of a `basic_ack`."""
+        failure = self.worker.failure
+        if failure and failure.frames and "basic_ack(" in failure.frames[-1].source:
+            self.must(
+                failure.message != NOT_AN_INTEGER,
+                misconception="wrong_delivery_tag",
+                sentence="your worker called `basic_ack` with a delivery tag that is not an integer",
+                at=self.worker,
+                requirement=2,
+            )
+        # An acknowledgement has the bodies of the unacknowledged jobs that it names.
+        unknown = [ack for ack in self.said(self.worker, "ack") if not ack.bodies]
+        if unknown and any(event.concerns(["unknown delivery tag"]) for event in self.events if not event.sent):
+            self.must(
+                False,
+                misconception="wrong_delivery_tag",
+                sentence="the broker closed the channel, because your worker acknowledged an unknown delivery tag",
+                at=unknown[0],
+                requirement=2,
+            )
 
     def require_cards(self) -> None:
         self.wait_for(lambda: len(self.cards()) >= len(self.expected))
@@ -205,8 +229,11 @@ class Working(StoreStage):
         self.require_empty_queue()
 
     def require_empty_queue(self) -> None:
+        is_empty = self.wait_for(lambda: not self.queues.waiting(QUEUE) and not self.queues.in_hand(QUEUE))
+        if not is_empty:
+            self.require_valid_tags()
         self.must(
-            self.wait_for(lambda: not self.queues.waiting(QUEUE) and not self.queues.in_hand(QUEUE)),
+            is_empty,
             misconception="",
             sentence="your worker stored a card, but the broker is still waiting for the job's acknowledgement",
             requirement=2,
