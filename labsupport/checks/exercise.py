@@ -9,6 +9,7 @@ from typing import Any
 
 from labsupport.checks.staircase import StagePlan, Staircase
 from labsupport.node.ladder import Ladder
+from labsupport.node.verdict import Verdict
 
 
 @dataclasses.dataclass(frozen=True)
@@ -186,6 +187,15 @@ class Exercise:
         try:
             return self.needs_servers and self.replay is None
         except ImportError:
+            return True
+
+    def _was_only_testing(self, verdict: Verdict) -> bool:
+        """Return whether a verdict's requirement is not known to be broken: on real servers, without a diagnosis."""
+        if verdict.misconception or not verdict.requirement:
+            return False
+        try:
+            return self._is_recorded
+        except Exception:  # A stored verdict must still be shown while the exercise's check is broken.
             return True
 
     @property

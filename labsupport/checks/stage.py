@@ -366,9 +366,10 @@ class Stage:
             sentence: What went wrong, for the first line of the verdict.
             expected, got: The two sides of the comparison.
             more, evidence: Additional lines of evidence, by position or by keyword.
-            at: The event that shows the failure, at which the run viewer opens. It can be a message (see `last_sent`).
-                A process stands for its kill, or else for its last line. A string or a tuple of strings selects the
-                last message, action or return whose line of evidence contains them, such as " from update()".
+            at: The event at which to start reading, and at which the run viewer opens. The card does not call it the
+                failure, so it may be a correct event. It can be a message (see `last_sent`). A process stands for its
+                kill, or else for its last line. A string or a tuple of strings selects the last message, action or
+                return whose line of evidence contains them, such as " from update()".
             requirement: The requirement that this assertion tests, if it is not that of the test case.
 
         Raises:

@@ -110,6 +110,7 @@ class CaseEvent:
             held when the case ended or was not seen to arrive, and otherwise None if it did not pass through the tap.
         subject: For a note that the check holds, releases or drops a message, that message.
         last_line: For an event without a `place`, the line that its process was running, or had run last.
+        is_on_line: Whether the event belongs to the line of its `place`. A return may only have come after that line.
     """
 
     at_s: float
@@ -131,6 +132,7 @@ class CaseEvent:
     ended_s: float | None = None
     subject: CaseEvent | None = dataclasses.field(default=None, repr=False)
     last_line: CaseEvent | None = dataclasses.field(default=None, repr=False)
+    is_on_line: bool = True
 
     @property
     def route(self) -> tuple[str, str]:
@@ -151,7 +153,7 @@ class CaseEvent:
             return self.text
         if self.kind is EventKind.LOCAL:
             return f"{self.process}: {self.text}"
-        subject = f"{self.process}, line {self.place.line}" if self.place else self.process
+        subject = f"{self.process}, line {self.place.line}" if self.place and self.is_on_line else self.process
         return f"{subject}: {self.text}" if self.kind is EventKind.LINE else f"{subject} {self.text}"
 
 
@@ -163,12 +165,13 @@ class CaseRecord:
         title: The title of the test case.
         events: The events. Routine messages and repetitions are folded.
         opening: The event to look at first.
-        is_named: Whether `opening` is the failure itself, and not only a place to start looking.
+        is_named: Whether the check, an escaped exception or a slip points at `opening`. Otherwise it is a guess.
         findings: What the check found at the end, such as the contents of a database.
         setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
         output: What the learner's code has printed and logged, in the earlier test cases too.
         escaped: A library's exception with which the learner's code ended, unless the case demands exceptions.
         timeout: The check's last wait, if it timed out while the code was still working.
+        is_proven: Whether `opening` is an exception that is known to be wrong, or the line of a proven slip.
     """
 
     title: str
@@ -180,3 +183,10 @@ class CaseRecord:
     output: str = dataclasses.field(default="", repr=False)
     escaped: Raised | None = dataclasses.field(default=None, repr=False)
     timeout: Timeout | None = dataclasses.field(default=None, repr=False)
+    is_proven: bool = False
+
+    @property
+    def is_failure(self) -> bool:
+        """Return whether `opening` is the failure itself. An event that the check merely names may well be right."""
+        has_ended_code = self.escaped is not None and self.opening.raised is self.escaped
+        return self.is_proven or (self.is_named and has_ended_code)

@@ -88,7 +88,8 @@ class Verdict:
         printed: The output of the learner's code, truncated if it is long.
         situations: A (title, result) pair for each test case. The result is "passed", "failed", "unknown" or
             "not reached". It is "not applicable" if the case's situation never arose in this design.
-        requirement: The broken requirement. It is "" if a typo explains the failure, and for a production case.
+        requirement: The requirement that the diagnosed mistake breaks, or else the one that was being tested. It is ""
+            if a typo explains the failure, and for a production case.
         nodes: The nodes and clients that the failure is about.
         events: The events that show the failure, as indexes in the whole run, of which `trace` is an excerpt.
         log_index: The index of the log entry that the failure is about, if the check gives one.

@@ -42,6 +42,8 @@ LOWERCASE_NAMES = frozenset({"etcd", "gearmand", "pinger", "ponger"})
 
 PRODUCTION = "Production cases (not graded)"
 HAPPENED = "What happened, in order"
+STEPS = "Step through the run"
+DIAGRAM = "Diagram of the run"
 _MARK = {"passed": "✓", "failed": "✗", "unknown": "?", "not reached": "○", "not applicable": "-"}
 
 CSS = f"<style>{Path(__file__).with_suffix('.css').read_text('utf-8')}</style>"
@@ -62,9 +64,9 @@ def as_sentence(text: str) -> str:
     return text
 
 
-def folded_run(view: str, is_open: bool = False) -> str:
+def folded_run(view: str, is_open: bool = False, title: str = STEPS) -> str:
     """Return the section of a result that contains `view`, the HTML of its run."""
-    return f'<details class="lab-steps"{" open" * is_open}><summary>Step through the run</summary>{view}</details>'
+    return f'<details class="lab-steps"{" open" * is_open}><summary>{title}</summary>{view}</details>'
 
 
 def _line(label: str, text: str) -> str:
@@ -140,6 +142,9 @@ class VerdictCard(Card):
         ladder: The hints with their stage and passage. It replaces `hints` and `stage_hint`.
         hardened: The version of `solution` for production, if it has one.
         is_in_notebook: Whether the card appears in a notebook, where a hint can link to its passage.
+        was_only_testing: Whether the verdict's requirement is only what the case tests, and not known to be broken. A
+            verdict with a `record` and without a diagnosis implies this.
+        has_viewer_below: Whether the view of the run follows in an output of its own, and stays there.
     """
 
     verdict: Verdict
@@ -162,6 +167,8 @@ class VerdictCard(Card):
     ladder: Ladder | None = None
     hardened: str = ""
     is_in_notebook: bool = False
+    was_only_testing: bool = False
+    has_viewer_below: bool = False
 
     def __post_init__(self) -> None:
         is_unfinished = self.verdict.cause is Cause.UNFINISHED
@@ -204,6 +211,9 @@ class VerdictCard(Card):
         lines = [*self._failure(), *self._ending()]
         if verdict.requirement:
             label, text = label_and_text(verdict.exercise, verdict.requirement)
+            if self.was_only_testing or (verdict.record and not verdict.misconception):
+                subject = "this case" if self._named_case else "the check"
+                label = f"{subject} tests" if label == "requirement" else f"{subject} tests {label}"
             lines.append((label, as_sentence(text)))
         if not self._is_remedy_folded:
             lines += self._explanation()
@@ -301,7 +311,8 @@ class VerdictCard(Card):
             yield folded_run(self.viewer.html(), self.is_run_open)
         elif verdict.trace is not None:
             picture = SpaceTime(verdict.trace, "\n".join(verdict.evidence)).html(live)
-            yield folded_run(picture) if live else folded("Diagram of the run", picture)
+            title = DIAGRAM if self.has_viewer_below else STEPS
+            yield folded_run(picture, title=title) if live else folded(DIAGRAM, picture)
         if verdict and self.solution:
             yield folded("Compare with the reference solution", help_folds.solution_html(self.solution, self.hardened))
         for title, text in self._details().items():

@@ -1,4 +1,4 @@
-"""Word a verdict's broken requirement so that it refers only to what the reader's statement shows."""
+"""Word a verdict's requirement so that it refers only to what the reader's statement shows."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from labsupport.node.verdict import Verdict
-from labsupport.observe.record.text import FAILURE
+from labsupport.observe.record.text import FAILURE, START
 from labsupport.view.run.viewer import RunViewer
 
 
@@ -105,7 +105,8 @@ def opens_at_named_code(verdict: Verdict) -> bool:
     run = RunViewer.of(verdict).run
     step = run.steps[run.opening]
     functions = [run.functions[call[0]] for call in step.calls]
-    has_line = any(one.name != "<module>" and 0 <= step.line - one.first < len(one.lines) for one in functions)
+    line = step.line if verdict.record.opening.is_on_line else verdict.record.opening.place.line
+    has_line = any(one.name != "<module>" and 0 <= line - one.first < len(one.lines) for one in functions)
     return has_line and not run.is_fallback
 
 
@@ -114,8 +115,9 @@ def assert_proved(verdict: Verdict, proof: Proof) -> None:
     record = verdict.record
     text = "\n".join(verdict.evidence)
     assert _has_in_order([*map(str, record.events), *record.findings], proof.events), text
-    assert _has_in_order([line.removesuffix(FAILURE) for line in verdict.evidence], proof.events), text
-    marked = [line for line in verdict.evidence if line.endswith(FAILURE)]
+    mark = FAILURE if "raises" in proof.opening else START
+    assert _has_in_order([line.removesuffix(mark) for line in verdict.evidence], proof.events), text
+    marked = [line for line in verdict.evidence if line.endswith(mark)]
     assert opens_at_named_code(verdict) and marked, text
     assert re.search(proof.opening, str(record.opening)) and re.search(proof.opening, marked[0]), text
     assert verdict.summary.startswith(("First fix", "Look at")) == ("raises" in proof.opening), verdict.summary

@@ -11,7 +11,7 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
 from labsupport.lessons.l14_order_system.checks.outbox import NO_OTHER_EXCEPTION
-from labsupport.observe.record.text import FAILURE
+from labsupport.observe.record.text import START
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
@@ -26,11 +26,11 @@ CARDS = {
         "cannot distinguish it from a duplicate",
         r"Bank -> your Teller: \w+ \(ignored as a duplicate",
     ],
-    "04.3/sequence_as_identity-checks_only_redeliveries": [rf'HPUB .*("order-\d+"), \1\]\}}{FAILURE}'],
-    "08.1/unnamed-reads_before_lock": ["delays ann's command and starts bob", f"ann -> Redis: EVAL .*{FAILURE}"],
-    "09.2/waits_with_an_old_lease-one_lease_only": [f"etcd -> ann: .*lease not found.*{FAILURE}"],
-    "12.1/checks_then_acts-transaction_without_watch": [rf"worker \d+ -> Redis: INCRBY total \d+{FAILURE}"],
-    "14.1/unnamed-repeat_raises": ["requirement: .* must not raise any other exception"],
+    "04.3/sequence_as_identity-checks_only_redeliveries": [rf'HPUB .*("order-\d+"), \1\]\}}{START}'],
+    "08.1/unnamed-reads_before_lock": ["delays ann's command and starts bob", f"ann -> Redis: EVAL .*{START}"],
+    "09.2/waits_with_an_old_lease-one_lease_only": [f"etcd -> ann: .*lease not found.*{START}"],
+    "12.1/checks_then_acts-transaction_without_watch": [rf"worker \d+ -> Redis: INCRBY total \d+{START}"],
+    "14.1/unnamed-repeat_raises": ["(requirement|this case tests): .* must not raise any other exception"],
 }
 
 

@@ -78,7 +78,7 @@ def test_the_evidence_lists_all_calls_of_the_failing_case_only(tmp_path):
         "your code -> check: log('asked')",
         "your code -> check: word('es')",
         "check -> your code: word returns 'Hola'",
-        "your code, line 2 returns 'Hola' from greet()",
+        "your code returns 'Hola' from greet()",
         "your code -> check: returns 'Hola'",
     )
 

@@ -266,7 +266,8 @@ def test_the_evidence_marks_the_last_matching_message_since_the_story_call(tmp_p
     verdict = verdict_on(tmp_path, store, f"{lines}time.sleep(60)", play)
     assert (verdict.summary, verdict.misconception) == ("it is wrong", "known")
     assert verdict.evidence[-1] == "one more line"
-    assert [line for line in verdict.evidence if "<--" in line] == ["worker -> Redis: SET mine 1  <-- the failure"]
+    marked = [line for line in verdict.evidence if "<--" in line]
+    assert marked == ["worker -> Redis: SET mine 1  <-- start reading here"]
 
 
 @pytest.mark.parametrize("misconception", ["unlisted", {"known": False, "unlisted": True}])

@@ -107,7 +107,7 @@ def test_requests_replies_output_and_the_kill_form_one_list_with_their_lines(jud
         "Redis -> worker: nil",
         "worker, line 7 prints: got True None",
         'worker, line 8: store.delete("lock")',
-        "worker -> Redis: DEL lock" + text.FAILURE,
+        "worker -> Redis: DEL lock" + text.START,
         "check: holds back DEL from worker",
         "check: kills worker with SIGKILL; the lock stays",
         "check: drops DEL from worker, and cuts that connection",
@@ -333,6 +333,59 @@ def test_a_librarys_exception_leads_a_verdict_that_names_only_the_process(judge)
     body = "concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(lambda: os.close(-1))])"
     verdict = judge(body, blame_the_process)
     assert verdict.summary.startswith("Look at line 3") and verdict.record.opening.raised.kind == "OSError"
+    assert not verdict.record.is_failure  # The code went on, and returned.
+
+
+IN_POOL = "concurrent.futures.wait([concurrent.futures.ThreadPoolExecutor().submit(job)]); return 1"
+# Each body has what the verdict got, a part of the opening event, and whether that event is the failure.
+OPENINGS = {
+    "a named event": ("return 1", "", "returns 1", False),
+    "a mistake": (f"def job():\n    [][0]\n{IN_POOL}", "", "raises IndexError", True),
+    "a deliberate raise": (f"def job():\n    raise ValueError('no')\n{IN_POOL}", "", "raises ValueError", False),
+    "a cited raise": (f"def job():\n    raise ValueError('no')\n{IN_POOL}", "ValueError", "raises ValueError", True),
+    "an abort": (f"def job():\n    raise Exception()\n{IN_POOL}", "Exception calling", "raises Exception", False),
+    "a library's error": (f"def job():\n    os.close(-1)\n{IN_POOL}", "OSError", "raises OSError", True),
+    "a proven slip": ("asyncio.sleep(1)\nreturn 1", "", "asyncio.sleep(1)", True),
+}
+
+
+@pytest.mark.parametrize("name", OPENINGS)
+def test_only_an_exception_that_is_known_to_be_wrong_or_a_slip_is_the_failure(judge, name):
+    body, got, opening, is_failure = OPENINGS[name]
+
+    def reject(stage, worker):
+        worker.result()
+        stage.must(False, misconception="", sentence="it is wrong", got=got, at="from work()")
+
+    verdict = judge(body, reject)
+    run = RunViewer.of(verdict).run
+    assert opening in run.steps[run.opening].events[0][0]
+    assert (run.is_fallback, run.is_start) == (False, not is_failure)
+    [marked] = [line for line in verdict.evidence if "<--" in line]
+    if name != "a proven slip":  # The text has no lines of code, and keeps the check's event.
+        assert opening in marked and marked.endswith(text.FAILURE if is_failure else text.START)
+
+
+RETURNS = {
+    "plain": ("x = 1\nreturn x", {4}),
+    "with": ("with threading.Lock():\n    return len(url)", {4, None}),
+    "finally": ("try:\n    return len(url)\nfinally:\n    len(url)", {4, None}),
+    "after a with": ("for _ in 'a':\n    with threading.Lock():\n        returned = 1", {None}),
+    "several lines": ("return max(\n    1,\n    2,\n)", {3}),
+    "implicit": ("if url:\n    return 1", {None}),
+    "not taken": ("if url: return 1", {None}),
+    "generator": ("def g():\n    yield 1\nconcurrent.futures.ThreadPoolExecutor().submit(list, g()).result()", {None}),
+}
+
+
+@pytest.mark.parametrize("name", RETURNS)
+def test_a_return_has_its_own_line_or_none(judge, name):
+    body, allowed = RETURNS[name]
+    steps = [step for step in RunViewer.of(judge(body)).run.steps if step.kind == "return"]
+    assert steps
+    for step in steps:
+        assert step.line in allowed and step.calls and (step.during is None) == (step.line is None)
+        assert step.events[0][0].startswith(f"worker, line {step.line} returns" if step.line else "worker returns")
 
 
 def test_a_callback_with_the_wrong_parameters_is_named(judge):

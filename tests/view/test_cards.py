@@ -5,11 +5,15 @@ from __future__ import annotations
 import dataclasses
 import html
 import json
+import types
 
 import pytest
 from bs4 import BeautifulSoup
 
 from labsupport import Node, replay
+from labsupport.grading.reports import pages
+from labsupport.grading.review import views
+from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips.code import Slip
 from labsupport.view.cards import VERDICT_MIME, SimulatedRun, Table, VerdictCard
@@ -105,6 +109,23 @@ def test_only_the_result_itself_is_unfolded(trace):
         "Run it again",
         "What your code printed",
     ]
+
+
+@pytest.mark.parametrize(
+    ("exercise_id", "misconception", "cases", "label"),
+    [
+        ("12.1", "", (("a crash", "failed"),), "this case tests"),
+        ("12.1", "", (), "the check tests"),
+        ("12.1", "ack_before_work", (("a crash", "failed"),), "requirement"),
+        ("00.1", "", (("a crash", "failed"),), "requirement"),
+    ],
+)
+def test_without_a_diagnosis_a_card_on_real_servers_quotes_what_is_tested(exercise_id, misconception, cases, label):
+    verdict = Verdict(exercise_id, Outcome.FAIL, "wrong", misconception, situations=cases, requirement="lose no job")
+    mark = types.SimpleNamespace(exercise=catalogue.find(exercise_id), verdict=verdict)
+    assert f"  {label}: Lose no job." in pages._card(mark).text()
+    for page in (pages._card_markup(mark), views._verdict(mark, False), views._verdict(mark, True)):
+        assert f"{label}: Lose no job." in BeautifulSoup(page, "html.parser").text
 
 
 def test_a_case_that_does_not_apply_is_not_counted_as_missed():

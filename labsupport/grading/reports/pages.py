@@ -160,6 +160,7 @@ def _card(mark: Mark) -> VerdictCard:
         title=mark.exercise.title,
         misconception=mark.exercise.misconceptions.get(mark.verdict.misconception, ""),
         ladder=mark.exercise._ladder(done) if needs_hints else None,
+        was_only_testing=mark.exercise._was_only_testing(mark.verdict),
     )
 
 

@@ -163,7 +163,11 @@ def _verdict(mark: Mark, is_in_group: bool) -> Markup:
     if is_in_group and verdict.misconception:
         is_stated = verdict.requirement == mark.exercise.requirement_broken_by(verdict.misconception)
         verdict = dataclasses.replace(verdict, misconception="", requirement="" if is_stated else verdict.requirement)
-    card = VerdictCard(verdict, misconception=mark.exercise.misconceptions.get(verdict.misconception, ""))
+    card = VerdictCard(
+        verdict,
+        misconception=mark.exercise.misconceptions.get(verdict.misconception, ""),
+        was_only_testing=mark.exercise._was_only_testing(mark.verdict),
+    )
     return Markup(card.page(live=False))  # The card escapes the verdict's text itself.
 
 

@@ -106,7 +106,7 @@ def _opened_at(record: CaseRecord, slip: Slip) -> CaseRecord:
     wanted = (display_name(slip.file), slip.line)
     for event in (*record.events, *record.setup):
         if event.kind is EventKind.LINE and event.place and (event.place.function.file, event.place.line) == wanted:
-            return dataclasses.replace(record, opening=event, is_named=True)
+            return dataclasses.replace(record, opening=event, is_named=True, is_proven=True)
     return record
 
 

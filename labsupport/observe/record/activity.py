@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import bisect
 import dataclasses
+import re
 import signal
 from collections.abc import Mapping
 from typing import Any
@@ -134,7 +135,9 @@ class Activity:
                 del self._running[next(iter(self._running))]
         elif previous and previous.place and entry.returned and previous.place.function.name.isidentifier():
             text = f"returns {inline(_tree(entry.returned[0]))} from {previous.place.function.name}()"
-            self._add(entry.at, EventKind.RETURN, text, place=previous.place, during=previous)
+            # The last line to run can also be a `with`, the end of a `finally`, or the end of the function.
+            is_on_line = not entry.skipped and bool(re.match(r"return\b", previous.place.code))
+            self._add(entry.at, EventKind.RETURN, text, place=previous.place, during=previous, is_on_line=is_on_line)
         self._timeline.append((entry.at, next(reversed(self._running.values()), None)))
 
     def _wrote(self, entry: entries.Wrote) -> None:

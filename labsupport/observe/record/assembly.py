@@ -69,7 +69,7 @@ def assemble(
     since_launch = [one for one in found if one.event.at_s > launched_at]
     escaped = None if scene.expects_exceptions else _final_escape(since_launch)
     proof = _proof_in(found, setup, scene.proof, activities)
-    opening, is_named = choose_opening(events, proof, got, scene.expects_exceptions)
+    opening, is_named, is_proven = choose_opening(events, proof, got, scene.expects_exceptions)
     earlier = _shortened_setup(setup, opening, began_at)
     start = (earlier or events)[0].at_s
     if not scene.expects_exceptions:
@@ -88,6 +88,7 @@ def assemble(
         tuple(earlier),
         escaped=escaped,
         timeout=_timeout(scene, activities),
+        is_proven=is_proven,
     )
 
 

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 
 from labsupport.node.case_record import MESSAGES, CaseEvent, EventKind, Nature
 
+ABORT = "raises Exception"  # This is how gRPC's `abort` leaves a method.
+
 
 def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
     """Return the event that shows how far one process got: its kill, or else the last step of the learner's code."""
@@ -28,8 +30,8 @@ def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent
 
 def choose_opening(
     events: Sequence[CaseEvent], proof: CaseEvent | None, got: str, expects_exceptions: bool
-) -> tuple[CaseEvent, bool]:
-    """Return the event at which to start reading, and whether it is known to show the failure."""
+) -> tuple[CaseEvent, bool, bool]:
+    """Return the event at which to start reading, followed by `is_named` and `is_proven` of its `CaseRecord`."""
     escaped = [event for event in events if event.raised and event.raised.has_escaped]
     mistakes = [event for event in escaped if event.is_escape(Nature.MISTAKE) and not expects_exceptions]
     cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
@@ -38,13 +40,17 @@ def choose_opening(
     elif proof and proof.kind is EventKind.SEND:
         # An exception that signals a result, such as a declared one of Thrift, is the reply and not the cause.
         cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
-    if mistakes or cited:
-        return (cited[-1:] or mistakes)[0], True
+    if cited:
+        return cited[-1], True, cited[-1].text != ABORT
+    if mistakes:
+        # The code's own `raise` may be the right way to report an error to a library.
+        place = mistakes[0].place
+        return mistakes[0], True, not (place and re.match(r"raise\b", place.code))
     if proof:
-        return proof, True
+        return proof, True, False
     messages = [event for event in events if event.kind in MESSAGES and not event.is_routine]
     sent = [event for event in messages if event.kind is EventKind.SEND]
     relevant = [event for event in sent if event.is_relevant]
     outputs = [event for event in events if event.kind is EventKind.OUTPUT]
     faults = [event for event in escaped if event.is_escape(Nature.FAULT)]
-    return (faults or relevant or sent or outputs or events)[-1], False
+    return (faults or relevant or sent or outputs or events)[-1], False, False

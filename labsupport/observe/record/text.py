@@ -7,12 +7,14 @@ import dataclasses
 
 from labsupport.node.case_record import CaseEvent, CaseRecord, EventKind, Place
 from labsupport.observe.record.folding import shortened, without_series
+from labsupport.observe.record.opening import ABORT
 
 MAX_EVENTS = 60
 MAX_PREVIOUS_LINES = 3
 # The clients of these servers send a message only when a later line waits, so the lines before that one are shown too.
 BUFFERED = ("NATS", "Kafka")
 FAILURE = "  <-- the failure"
+START = "  <-- start reading here"
 
 
 def as_lines(record: CaseRecord) -> tuple[str, ...]:
@@ -28,7 +30,7 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
         if event.kind is EventKind.RETURN:  # A callback that returns nothing would follow every message.
             is_only_one = returns[event.text] == 1 and not event.text.endswith(" __init__()")
             return is_only_one or not event.text.startswith("returns None ")
-        if event.text == "raises Exception" and event.place:  # This is how gRPC's `abort` leaves a method.
+        if event.text == ABORT and event.place:
             return "abort" not in event.place.code
         if event.kind is EventKind.FOLD:
             return not event.is_routine or event in first_routine.values()
@@ -39,6 +41,7 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
     previous = _previous_lines(record)
     delayed = [event for event in events if event.kind is EventKind.SEND and event.peer in BUFFERED]
     filling = {line: None for event in delayed if not event.is_written_there for line in previous.get(event.during, [])}
+    mark = FAILURE if record.is_failure else START
     lines = []
     announced: dict[str, Place] = {}
     for event in sorted([*(line for line in filling if line not in events), *events], key=lambda event: event.at_s):
@@ -48,8 +51,8 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
                 lines.append(f"{event.process}, line {place.line}: {place.code}")
             announced[event.process] = place
         first, *rest = str(event).split("\n")
-        is_failure = record.is_named and event is record.opening
-        lines += [first + FAILURE * is_failure, *(f"    {line}" for line in rest)]
+        is_marked = record.is_named and event is record.opening
+        lines += [first + mark * is_marked, *(f"    {line}" for line in rest)]
     return (*lines, *record.findings)
 
 

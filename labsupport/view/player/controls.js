@@ -25,6 +25,7 @@ function onKeys(target, actions) {
 // - go(position) moves there.
 // - status() describes the current position.
 // - failure is the position of the failure, if the run has one. failureName replaces the label of its button.
+// - isNeutral marks that position with a flag instead of a cross.
 class Controls {
   constructor(view, keyTarget) {
     this.view = view;
@@ -37,7 +38,7 @@ class Controls {
     this.slider = element("input", { type: "range", min: 0, value: 0, "aria-label": "Position in the run", oninput });
     this.status = element("span.lab-position", { role: "status" });
     const group = element("span.lab-buttons", {}, Object.values(this.buttons));
-    this.mark = view.failure !== undefined && element("span.lab-failure-mark", { "aria-hidden": "true" });
+    this.mark = view.failure !== undefined && element(view.isNeutral ? "span.lab-start-mark" : "span.lab-failure-mark", { "aria-hidden": "true" });
     this.element = element("div.lab-controls", {}, group, element("span.lab-slider", {}, this.slider, this.mark), this.status);
     onKeys(keyTarget, { ArrowLeft: press("Back"), ArrowRight: press("Next"), Home: press("First"), End: press("Last") });
   }

@@ -6,7 +6,11 @@
   const card = [...cards].at(-1);
   if (!card) return;
   const fold = card.querySelector(".lab-steps");
-  if (fold) fold.lastElementChild.replaceWith(output.querySelector(".lab-run"));
-  else (card.querySelector(".lab-production") ?? card).append(output.querySelector(".lab-steps"));
+  if (fold) {
+    fold.firstElementChild.textContent = output.querySelector("summary").textContent; // VS Code saves another title.
+    fold.lastElementChild.replaceWith(output.querySelector(".lab-run"));
+  } else {
+    (card.querySelector(".lab-production") ?? card).append(output.querySelector(".lab-steps"));
+  }
   output.remove();
 })();

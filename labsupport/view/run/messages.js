@@ -36,6 +36,7 @@ class Messages {
       // A broadcast fans out from one point. On real servers, the deliveries within a step must show their order.
       isStacked: index => !viewer.run.is_real && stepOf[index] === stepOf[index - 1],
       failures: failed.map(index => this.ranges[index]),
+      start: viewer.run.is_start && this.ranges[viewer.run.opening],
       onSelect: index => viewer.go(stepOf[index]),
     });
     this.element = pane("messages", "Messages", this.diagram.tools, this.diagram.filters, this.diagram.stage);

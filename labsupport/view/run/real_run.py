@@ -62,6 +62,7 @@ def recording_of(record: CaseRecord, sentence: str) -> Recording:
         opening=opening,
         is_fallback=not (sentence and record.is_named),
         is_real=True,
+        is_start=bool(sentence) and record.is_named and not record.is_failure,
     )
 
 
@@ -136,8 +137,8 @@ class _Converter:
             is_cause=event.kind not in (EventKind.LINE, EventKind.RETURN)
             and (event.kind in MESSAGES or bool(event.hidden) or not event.is_routine),
             marks=[self._mark(event, kind), *map(self._arrival, arrivals)],
-            line=self._place.line if self._place else None,
-            during=self._indexes.get(event.during) if event.during else None,
+            line=self._place.line if self._place and event.is_on_line else None,
+            during=self._indexes.get(event.during) if event.during and event.is_on_line else None,
         )
 
     def _mark(self, event: CaseEvent, kind: str) -> Mark:

@@ -77,6 +77,7 @@ class Recording:
         is_fallback: Whether `failure` and `opening` are only places to start looking. They must then not be marked as
             the failure.
         is_real: Whether the run was on real servers. A step is then one line or one event, and the variables are local.
+        is_start: Whether the check has named `opening` without proving it wrong. It is then marked with a flag.
     """
 
     sentence: str
@@ -94,6 +95,7 @@ class Recording:
     is_fallback: bool = True
     nodes: list[str] = dataclasses.field(default_factory=list)
     is_real: bool = False
+    is_start: bool = False
 
     def states(self, index: int) -> dict[str, Any]:
         """Return the variables of each node after the step at `index`."""

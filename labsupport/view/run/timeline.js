@@ -73,11 +73,12 @@ class Timeline {
     const changed = new Set(step.changes.filter(({ path }) => path[depth]?.[0] === ".").map(({ path }) => nameOf(path[depth])));
     const words = run.is_real ? sentence.replace(" -> ", " → ") : sentence.replace(/\(.*\)(?= (from|to) )/, "");
     const isFailure = this.viewer.failedSteps().includes(index);
+    const isStart = run.is_start && index === run.opening;
     const is = { current: index === cursor.index, fault: FAULTS.includes(step.kind), quiet: QUIET.includes(step.kind), output: isOutput(step) };
     return element(
       "div.row",
       { is, title: sentence, onclick: () => this.viewer.go(index) },
-      element("span.number", { is: { failed: isFailure } }, `${isFailure ? "✗ " : ""}${this.viewer.numberOf(index)}`),
+      element("span.number", { is: { failed: isFailure, start: isStart } }, `${isFailure ? "✗ " : isStart ? "⚑ " : ""}${this.viewer.numberOf(index)}`),
       element("span.words", {}, words, element("small", {}, [...changed].join(", "))),
     );
   }

@@ -6,6 +6,7 @@ const MAX_DEFAULT_LOGS = 6;
 const HELP = "Click a value or a log entry to go to the line that wrote it. ";
 const REAL_HELP = "Click a value to go to the line that wrote it, or a line to go to the step that ran it. ";
 const NO_FAILED_STEP = "The check names no single step as the failure, so none is marked.";
+const START_HELP = "⚑ marks where to start reading. That step may be right: the mistake can be in another step, or a step may be missing.";
 
 function roleOf(state) {
   if (state[STATUS] !== "up") return state[STATUS];
@@ -84,6 +85,7 @@ class RunViewer extends HTMLElement {
       go: index => this.go(index, (index === run.opening && run.focus) || this.focused),
       status: () => `Step ${this.numberOf(this.cursor.index)} of ${total}, at ${this.cursor.step.at_s.toFixed(4)} s`,
       ...(opensAtCrash ? { failure: run.opening, failureName: "Crash" } : { failure }),
+      ...(run.is_start && { failure: run.opening, failureName: "Go to ⚑", isNeutral: true }),
     };
     this.controls = new Controls(view, this.frame);
     const fullWindow = new FullWindow(this);
@@ -97,6 +99,7 @@ class RunViewer extends HTMLElement {
       element("div.overview", {}, overview.map(pane => pane.element)),
       this.detail,
       this.selection,
+      run.is_start && element("small.selection", {}, START_HELP),
       parts.length > 0 && element("small.selection", {}, `The recording leaves out ${parts.join(" and ")} of this run.`),
       run.sentence && run.is_fallback && element("small.selection", {}, NO_FAILED_STEP),
     );
@@ -124,8 +127,8 @@ class RunViewer extends HTMLElement {
   }
 
   failedSteps() {
-    const { is_fallback: isFallback, opening, failure } = this.run;
-    return isFallback ? [] : [...new Set([opening, failure])];
+    const { is_fallback: isFallback, is_start: isStart, opening, failure } = this.run;
+    return isFallback || isStart ? [] : [...new Set([opening, failure])];
   }
 
   label(node) {

@@ -24,6 +24,7 @@ const isFailure = event => ["violation", "error"].includes(event.kind);
 // - isShown(index) hides events in addition to the user's filters.
 // - isStacked(index) lets an event share the column of the previous one, if they are of the same kind.
 // - failures lists the [first, last] ranges of events to mark with ✗, in place of the violations and errors.
+// - start is such a range to mark with ⚑, as the place to start reading.
 // - pastShare and futureMargin place the events that `reveal` scrolls to.
 // - showsProgress draws how far each message has traveled at the time of the focused event.
 function createDiagram(data, look, options) {
@@ -448,6 +449,7 @@ function createDiagram(data, look, options) {
       scene.background.push(band(range, `stroke="${look.wrong}"`));
       scene.foreground.push(svgText(eventX(range[0]) - 4, HEIGHT - 20, "✗", 'class="lab-st-label failed"'));
     }
+    if (options.start) scene.foreground.push(svgText(eventX(options.start[0]) - 4, HEIGHT - 20, "⚑", 'class="lab-st-label start"'));
   }
 
   function redraw() {

@@ -1,5 +1,7 @@
 """A learner fails an exercise on real servers in JupyterLab, and follows a message to the line that sent it."""
 
+import re
+
 import nbformat
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
@@ -28,7 +30,12 @@ def test_the_early_acknowledgement_leads_to_its_line_and_back(lab, open_notebook
     card.get_by_text("Step through the run").click()
     current = card.locator(".row.current")
     expect(current).to_contain_text("worker 1 → RabbitMQ: basic.ack delivery_tag=1")
-    expect(current).to_contain_text("✗")
+    expect(current).to_contain_text("⚑")
+    expect(card.locator(".frame")).not_to_contain_text(re.compile("✗|failure", re.IGNORECASE))
+    expect(card.locator(".lab-failure-mark, .number.failed")).to_have_count(0)
+    card.get_by_role("button", name="First").click()
+    card.get_by_role("button", name="Go to ⚑").click()
+    expect(current).to_contain_text("basic.ack delivery_tag=1")
     learner.sees("ack", current, card.locator(".lab-st-current"), card.locator(".wrote"))
     screenshot(page, "real-run")
     card.get_by_role("button", name=f"Sent during line {number}").click()

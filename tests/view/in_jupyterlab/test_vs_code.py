@@ -148,6 +148,21 @@ def test_the_run_viewer_starts_in_a_closed_fold_and_cannot_fill_the_window(page,
     expect(page.get_by_text("Fill window")).to_have_count(0)
 
 
+@pytest.mark.parametrize("is_jupyterlab", [False, True])
+def test_a_card_from_vs_code_has_one_fold_to_step_through_the_run(page, trace, is_jupyterlab):
+    card = dataclasses.replace(with_run(VerdictCard, trace), has_viewer_below=True).page()
+    viewer = VIEWS["a rewound run"](trace).page()
+    if is_jupyterlab:
+        page.set_content(f'<div class="jp-OutputArea"><div class="jp-OutputArea-executeResult">{card}</div>{viewer}')
+    else:
+        page.set_content(page_of("dark", has_jupyter_colors=True))
+        page.evaluate(SHOW, ["verdict", card])
+        page.evaluate(SHOW, ["viewer", viewer])
+    titles = ["Step through the run"] if is_jupyterlab else ["Diagram of the run", "Step through the run"]
+    expect(page.locator(".lab-steps > summary")).to_have_text(titles)
+    expect(page.locator(".lab-steps").last.locator(".lab-run")).to_have_count(1)
+
+
 def test_each_diagram_of_an_output_gets_its_own_player(page, trace):
     card = with_run(VerdictCard, trace, production=with_run(ProductionCard, trace))
     page.set_content(page_of("dark", has_jupyter_colors=True))
