@@ -30,7 +30,7 @@ CARDS = {
     "08.1/unnamed-reads_before_lock": ["delays ann's command and starts bob", f"ann -> Redis: EVAL .*{START}"],
     "09.2/waits_with_an_old_lease-one_lease_only": [f"etcd -> ann: .*lease not found.*{START}"],
     "12.1/checks_then_acts-transaction_without_watch": [rf"worker \d+ -> Redis: INCRBY total \d+{START}"],
-    "14.1/unnamed-repeat_raises": ["(requirement|this case tests): .* must not raise any other exception"],
+    "14.1/unnamed-repeat_raises": ["this case tests: .* must not raise any other exception"],
 }
 
 
@@ -54,7 +54,7 @@ def test_a_card_blames_the_mistake(name, judge):
 def test_a_waiter_that_renews_the_holders_lock_breaks_its_expiry(judge):
     fault = {"time.sleep(": 'store.pexpire("lock", ttl_ms); time.sleep('}
     text = card_for(judge, "08.1", faulty_source(types.SimpleNamespace(exercise="08.1", fault=fault), None))
-    assert "changed the time to live" in text and "requirement: The lock must expire" in text, text
+    assert "changed the time to live" in text and "this case tests: The lock must expire" in text, text
 
 
 def test_the_rule_on_exceptions_is_a_quotation():

@@ -118,7 +118,7 @@ def test_only_in_vs_code_the_diagram_leaves_its_title_to_the_viewer_below(check,
 def test_a_gain_names_the_fault_and_its_exception_but_only_a_failed_try_points_at_the_line(check):
     source = preamble("08.2") + step("08.2", 3)
     for shown in views(check("08.2", source)):
-        assert shown.index("test case:") < shown.index("requirement:") and "Look at" not in shown
+        assert shown.index("test case:") < shown.index("this case tests:") and "Look at" not in shown
     assert "Look at line" in check("08.2", f"{source}\nmirror.version = 2").text()
 
 
