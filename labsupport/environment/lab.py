@@ -25,6 +25,7 @@ ONLY_THE_TOUR = (
     "JupyterLab was started in the tour's folder, so it cannot open the lessons, the figures or the course map. "
     "Start it in the course's folder instead."
 )
+SANITIZED_EXPORT = "labsupport.environment.sanitized_export.SanitizedExport"
 DISABLED_EXTENSIONS = (
     "notebook_shim",  # It would load the server extensions that the user once enabled for the classic Notebook.
     "jupyter_labsupport",  # It would repeat what `main` does.
@@ -65,6 +66,8 @@ def main(
     ip = getattr(arguments, "ip", None) or HOST
     settings = _settings(lessons, arguments.port, opens_browser, is_isolated, ip, page)
     preferences = jupyter_settings.preferences()
+    if notice := jupyter_settings.ignored_protection():
+        print(f"Warning: {notice}", file=sys.stderr)
     jupyter_settings.ignore_foreign_files()
     app = LabApp.initialize_server(argv=[*preferences, *settings])
     if course_map:
@@ -72,6 +75,7 @@ def main(
     if add_pages:
         add_pages(app)
     terminal.configure(app, lessons)
+    _configure_export(app)
     app.log.addFilter(lambda record: "To access the server" not in record.getMessage())  # our own line says it
     # A closed terminal stops the course as Ctrl-C does; kernels end with it.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -86,6 +90,7 @@ def extend(server: Any, lessons: Path, course_map: Callable[[str], str]) -> None
     """Add the course's defaults and its map to a server that the user has started, and keep their configuration."""
     _add_defaults(os.environ)
     terminal.configure(server, lessons)
+    _configure_export(server)
     manager = server.kernel_manager
     is_configured = any("transport_encryption" in server.config.get(name, {}) for name in manager.section_names())
     if manager.has_trait("transport_encryption") and not is_configured:
@@ -175,6 +180,15 @@ def _settings(
         settings["LabApp.workspaces_dir"] = Path(sys.prefix, "share", "labsupport", "workspaces")
     disabled = [f"--ServerApp.jpserver_extensions={name}=False" for name in DISABLED_EXTENSIONS]
     return [f"--{name}={value}" for name, value in settings.items()] + disabled
+
+
+def _configure_export(server: Any) -> None:
+    """Add our step to the server's HTML exports. It is given by name, so that nothing imports nbconvert before then."""
+    exporter = server.web_app.settings["config"].HTMLExporter
+    if isinstance(exporter.preprocessors, (list, tuple)):
+        exporter.preprocessors = [*exporter.preprocessors, SANITIZED_EXPORT]
+    else:  # This lazy value extends whatever the user has configured for all exporters.
+        exporter.preprocessors.append(SANITIZED_EXPORT)
 
 
 def _serve_map(app: Any, course_map: Callable[[str], str], folder: str = "") -> None:

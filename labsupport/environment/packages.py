@@ -251,7 +251,8 @@ def missing_dependencies() -> list[str]:
 
 def _require_dependencies(remedy: str) -> None:
     """Raise `SetupError` if a course that the user installed lacks one of its direct dependencies."""
-    if missing := missing_dependencies():
+    # Only a sanitized export needs nh3, and it says so itself. An update must not stop every command for that.
+    if missing := [name for name in missing_dependencies() if name != "nh3"]:
         raise SetupError(
             f"The course needs packages that are not installed: {', '.join(missing)}.",
             cause="labsupport was installed or updated without its dependencies, or they were removed",

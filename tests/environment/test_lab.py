@@ -16,6 +16,7 @@ from pathlib import Path
 
 import psutil
 import pytest
+from jupyter_core import paths
 
 from labsupport.environment import jupyter_settings, lab
 from labsupport.errors import SetupError
@@ -132,7 +133,9 @@ def test_the_server_settings_of_an_earlier_course_do_no_harm_and_its_preferences
         assert ask(address, "/api/terminals") == "[]"  # The environment's own extensions are loaded.
         assert "custom.css" in ask(address, "/lab")
         assert json.loads(ask(address, f"/lab/api/settings/{theme}:themes"))["settings"] == {"theme": "JupyterLab Dark"}
-    assert "old_extension" not in capfd.readouterr().err
+    printed = capfd.readouterr().err
+    assert "old_extension" not in printed
+    assert printed.count("`lab` ignores") == 1 and "sha1" not in printed
 
 
 def test_a_kernel_gateway_is_ignored_and_the_users_proxy_is_kept():
@@ -199,3 +202,62 @@ def test_unwritable_lessons_get_a_warning_that_names_lab_uid_only_in_the_contain
     assert f"cannot be saved in {tmp_path / name}." in warning and "LAB_UID" not in warning
     monkeypatch.setattr(lab.locations, "IN_COMPOSE", True)
     assert "LAB_UID" in lab._problems(tmp_path)[-1]
+
+
+@pytest.fixture
+def configurations(tmp_path, monkeypatch):
+    """Make `user/` and `course/` the only folders with Jupyter's configuration."""
+    monkeypatch.setattr(paths, "jupyter_config_path", lambda: [str(tmp_path / "course"), str(tmp_path / "user")])
+    monkeypatch.setattr(paths, "ENV_CONFIG_PATH", [str(tmp_path / "course")])
+    return tmp_path
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "kind"),
+    [
+        ("jupyter_server_config.json", {"IdentityProvider": {"hashed_password": "s3cret"}}, "password"),
+        ("jupyter_notebook_config.py", "raise SystemExit\nc.NotebookApp.password = passwd('s3cret')", "password"),
+        ("jupyter_lab_config.py", "if remote:\n    c.ServerApp.certfile = '/s3cret.pem'", "HTTPS"),
+        ("jupyter_config.py", "c.ServerApp.certfile = 's3cret'\nc.ServerApp.password = 's3cret'", "HTTPS"),
+    ],
+)
+def test_an_ignored_password_or_certificate_gets_one_line_until_the_course_has_it(name, content, kind, configurations):
+    write_files(configurations / "user", {name: content})
+    line = jupyter_settings.ignored_protection()
+    assert f"the {kind} setting in {configurations / 'user' / name}" in line
+    assert (
+        line.endswith(f"{configurations / 'course' / 'jupyter_server_config.py'}.")
+        and "\n" not in line
+        and "s3cret" not in line
+    )
+    both = "c.IdentityProvider.hashed_password = 'x'\nc.ServerApp.certfile = 'x'"
+    write_files(configurations / "course", {"jupyter_notebook_config.py": both})  # The server does not read this file.
+    assert f"the {kind} setting" in jupyter_settings.ignored_protection()
+    write_files(configurations / "course", {"jupyter_server_config.py": both})
+    assert jupyter_settings.ignored_protection() == ""
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "c = get_config()\n# c.ServerApp.password = 'x'\n# c.ServerApp.certfile = ''",
+        "c.ServerApp.password = ''\nc.ServerApp.ssl_options = {}\nc.GatewayClient.password = 'x'",
+        '{"IdentityProvider": {"hashed_password": ""}}',
+        "c.ServerApp.password = (",
+        "\0",
+        "[1]",
+    ],
+)
+def test_a_configuration_without_protection_or_a_damaged_one_gets_no_line(content, configurations):
+    write_files(configurations / "user", {"jupyter_server_config.py": content, "jupyter_server_config.json": content})
+    (configurations / "user" / "jupyter_lab_config.py").mkdir()  # Not even root can read this as a file.
+    assert jupyter_settings.ignored_protection() == ""
+
+
+def test_widgets_use_a_subshell_although_newer_front_ends_turn_that_off(started):
+    _, address = started
+    plugin = json.loads(ask(address, "/lab/api/settings/@jupyterlab/apputils-extension:kernels-settings"))
+    # The locked JupyterLab has this default anyway, so the file is examined too.
+    overrides = json.loads((lab.CONFIGURATION / "labconfig" / "default_setting_overrides.json").read_text())
+    assert plugin["schema"]["properties"]["commsOverSubshells"]["default"] == "perCommTarget"
+    assert overrides[plugin["id"]] == {"commsOverSubshells": "perCommTarget"}
