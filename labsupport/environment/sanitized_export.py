@@ -2,6 +2,8 @@
 
 nbconvert's filter ``clean_html`` shows most tags and every script as text. Its template also passes widgets, Mermaid
 output and the size of an image around that filter. The server imports this module at the first export.
+
+An unticked export only gains its figures, because their relative links do not work in a downloaded page.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ import base64
 import contextlib
 import functools
 import mimetypes
+import re
 import urllib.parse
 from collections.abc import Iterator
 from html import escape
@@ -17,6 +20,8 @@ from pathlib import Path
 from typing import Any
 
 from bs4 import BeautifulSoup
+from nbconvert import HTMLExporter
+from nbconvert.filters import strip_files_prefix
 from nbconvert.preprocessors import Preprocessor
 from nbformat import NotebookNode, from_dict
 
@@ -39,6 +44,7 @@ HTML_ATTRIBUTES = "class id style title lang dir role tabindex hidden open width
 # nbconvert parses the page once more, and not as a browser does. So no element whose content is raw text may remain.
 DROPPED_WITH_CONTENT = "script style title desc metadata foreignObject iframe template button select textarea"
 WITHOUT_VIEWER = 'To explore the other steps, export the notebook again with "Sanitize HTML output" unticked.'
+IMAGE_SOURCE = re.compile(r'(<img\s(?:[^<>]*\s)?src=")([^"]+)')
 MARKS = {"radio": "○◉", "checkbox": "☐☑"}
 
 
@@ -107,15 +113,23 @@ def _embedded(source: str, folder: Path | None) -> str:
     return source
 
 
+def _with_figures(html: str, folder: Path | None) -> str:
+    """Embed the pictures of a rendered Markdown cell. nbconvert's ``embed_images`` would miss the tour's figures."""
+    return IMAGE_SOURCE.sub(lambda match: match[1] + _embedded(match[2], folder), strip_files_prefix(html))
+
+
 class SanitizedExport(Preprocessor):
     """Give a sanitized export our ``clean_html``, and leave it no output that would bypass that filter."""
 
     def preprocess(self, nb: NotebookNode, resources: dict[str, Any]) -> tuple[NotebookNode, dict[str, Any]]:
-        if not resources.get("should_sanitize_html"):
-            return nb, resources
         path = resources.get("metadata", {}).get("path")
+        folder = Path(path).resolve() if path else None
         exporter: Any = self.parent
-        exporter.register_filter("clean_html", functools.partial(clean_html, folder=path and Path(path).resolve()))
+        if not resources.get("should_sanitize_html"):
+            if type(exporter) is HTMLExporter:  # The exporters of slides and PDF inherit this step.
+                exporter.register_filter("strip_files_prefix", functools.partial(_with_figures, folder=folder))
+            return nb, resources
+        exporter.register_filter("clean_html", functools.partial(clean_html, folder=folder))
         # With this state, the page would load a widget manager, which runs the scripts that the widgets contain.
         models = nb.metadata.pop("widgets", {}).get(STATE_MIME, {}).get("state", {})
         for cell in nb.cells:

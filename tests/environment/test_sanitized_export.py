@@ -144,12 +144,25 @@ def test_only_pictures_of_the_notebook_and_of_the_lessons_are_embedded(source, i
     assert ("data:image/" in clean_html(f'<img src="{source}">', tmp_path.resolve() / "tour")) == is_embedded
 
 
-def test_an_unticked_export_is_the_same_as_without_the_course():
+def test_an_unticked_export_without_figures_is_the_same_as_without_the_course():
     notebook = notebook_with_scripts()
     notebook.cells.append(new_raw_cell("<p>Raw</p>"))  # nbconvert cleans this cell in every export.
     ours, stock = (export(notebook, config, is_sanitized=False) for config in (configured(), Config()))
     random_id = re.compile(r"[0-9a-f]{8}-[0-9a-f-]{27}")
     assert random_id.sub("", ours) == random_id.sub("", stock)
+
+
+def test_an_unticked_export_contains_its_figures_and_leaves_other_links_alone(tmp_path):
+    (tmp_path / "images").mkdir()
+    (tmp_path / "images" / "a.svg").write_text("x")
+    tag = '<img width="9" src="../images/a.svg">'
+    prose = f"![A](../images/a.svg) <b>{tag}</b> ![B](missing.png) `{tag}`"
+    page, _ = HTMLExporter(config=configured()).from_notebook_node(
+        new_notebook(cells=[new_markdown_cell(prose)]), resources={"metadata": {"name": "a", "path": tmp_path / "tour"}}
+    )
+    body = BeautifulSoup(page, "html.parser").body
+    assert [image["src"] for image in body.select("img")] == [*["data:image/svg+xml;base64,eA=="] * 2, "missing.png"]
+    assert body.code.text == tag and body.b.img
 
 
 @pytest.mark.parametrize("section", ["HTMLExporter", "Exporter"])
