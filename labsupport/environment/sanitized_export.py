@@ -104,11 +104,12 @@ def clean_html(html: str | bytes, folder: Path | None = None) -> str:
 
 def _embedded(source: str, folder: Path | None) -> str:
     """Return a picture as a ``data:`` URL if it lies in `folder` or in images/ beside it, as the tour's figures do."""
-    kind = mimetypes.guess_type(source.rpartition("/")[2])[0] or ""
-    if folder and kind.startswith("image/"):
+    if folder:
         with contextlib.suppress(OSError, ValueError, RuntimeError):
             file = (folder / urllib.parse.unquote(source)).resolve()
-            if file.is_relative_to(folder) or file.is_relative_to(folder.parent / "images"):
+            kind = mimetypes.guess_type(file)[0] or ""
+            is_near = file.is_relative_to(folder) or file.is_relative_to(folder.parent / "images")
+            if is_near and kind.startswith("image/"):
                 return f"data:{kind};base64,{base64.b64encode(file.read_bytes()).decode()}"
     return source
 

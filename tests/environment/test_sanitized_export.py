@@ -144,6 +144,12 @@ def test_only_pictures_of_the_notebook_and_of_the_lessons_are_embedded(source, i
     assert ("data:image/" in clean_html(f'<img src="{source}">', tmp_path.resolve() / "tour")) == is_embedded
 
 
+def test_a_link_with_the_name_of_a_picture_embeds_no_other_file(tmp_path):
+    (tmp_path / "notes.txt").write_text("x")
+    (tmp_path / "a.png").symlink_to("notes.txt")
+    assert "data:" not in clean_html('<img src="a.png">', tmp_path.resolve())
+
+
 def test_an_unticked_export_without_figures_is_the_same_as_without_the_course():
     notebook = notebook_with_scripts()
     notebook.cells.append(new_raw_cell("<p>Raw</p>"))  # nbconvert cleans this cell in every export.
