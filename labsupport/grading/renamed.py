@@ -25,7 +25,8 @@ def notebooks_of(pristine: Pristine, folder: Path) -> list[Path]:
         return [path for path in others if _may_have_answer(pristine, path)] or others
     if not others or _may_have_answer(pristine, original):
         return [original]
-    return [original, *(path for path in others if _may_have_answer(pristine, path))]
+    # `update` advises renaming a damaged notebook to get a new one, so such a copy must not stop `pack`.
+    return [original, *(path for path in others if _may_have_answer(pristine, path, if_unreadable=False))]
 
 
 def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:
@@ -47,10 +48,10 @@ def _has_exercise(lesson: Lesson, path: Path) -> bool:
     return ungraded.has_task(lesson, {cell.name for cell in cells}, {cell.source.strip() for cell in cells})
 
 
-def _may_have_answer(pristine: Pristine, path: Path) -> bool:
-    """Return whether a notebook has an answer, or is unreadable, which its user then reports."""
+def _may_have_answer(pristine: Pristine, path: Path, if_unreadable: bool = True) -> bool:
+    """Return whether a notebook has an answer. By default, an unreadable one counts, so that it is reported."""
     try:
         cells, _ = notebooks.read(path.read_bytes())
     except (OSError, notebooks.Unreadable):
-        return True
+        return if_unreadable
     return any(answer.has_work for answer in pristine.assemble(pristine.recognized(cells)))

@@ -86,6 +86,12 @@ def test_a_damaged_renamed_notebook_is_reported(lessons, capsys):
     assert "mine.ipynb cannot be graded" in capsys.readouterr().err
 
 
+def test_a_damaged_notebook_that_was_renamed_to_get_a_new_one_is_ignored(lessons):
+    (lessons / "tour/damaged.ipynb").write_bytes((lessons / STORES).read_bytes()[:-100])
+    assert "damaged.ipynb" not in packed("tour")
+    assert not answers.find(lessons, catalogue.TOUR[3], catalogue.find("T.4")).problems
+
+
 def test_pytest_tests_a_renamed_notebook_of_the_tour_and_names_it(tmp_path):
     course = given.copy_course(tmp_path / "course", "tests/")
     save(course / "lessons/tour/ada.ipynb", "T.4", "right")
