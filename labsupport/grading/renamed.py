@@ -33,11 +33,12 @@ def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:
     """Yield the learner's own notebooks, beside the place of a lesson's notebook, that have one of its exercises."""
     given = {folder / f"{one.notebook}.ipynb" for one in (lesson, *catalogue.assignable(), *catalogue.UNGRADED)}
     for path in sorted((folder / lesson.notebook).parent.glob("*.ipynb")):
-        if path not in given and not path.name.startswith(".") and _has_exercise(lesson, path):
+        if path not in given and not path.name.startswith(".") and has_exercise(lesson, path):
             yield path
 
 
-def _has_exercise(lesson: Lesson, path: Path) -> bool:
+def has_exercise(lesson: Lesson, path: Path) -> bool:
+    """Return whether a notebook has the answer cell or the check cell of one of a lesson's exercises."""
     try:
         data = path.read_bytes()
         cells, _ = notebooks.read(data)

@@ -82,7 +82,8 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
         saved = _saved_in(notebook, pristine, exercise, names)
         name = "" if notebook == original else notebook.name
         found.candidates += [dataclasses.replace(one, renamed=name) for one in saved.candidates]
-        found.problems += saved.problems
+        if not name or renamed.has_exercise(pristine.lesson, notebook):  # A scratch notebook has only some exercises.
+            found.problems += saved.problems
     return found
 
 

@@ -92,6 +92,13 @@ def test_a_damaged_notebook_that_was_renamed_to_get_a_new_one_is_ignored(lessons
     assert not answers.find(lessons, catalogue.TOUR[3], catalogue.find("T.4")).problems
 
 
+def test_a_scratch_notebook_with_one_exercise_does_not_fail_the_others(lessons):
+    cells = [sources(given.ROOT / "solutions/04_nats.ipynb")["x-04-1"], catalogue.find("04.1").call]
+    nbformat.write(new_notebook(cells=[*map(new_code_cell, cells)]), lessons / "Untitled.ipynb")
+    tried, untouched = (answers.find(lessons, catalogue.lesson("04"), catalogue.find(one)) for one in ("04.1", "04.2"))
+    assert tried.candidates and untouched == answers.Answers()
+
+
 def test_pytest_tests_a_renamed_notebook_of_the_tour_and_names_it(tmp_path):
     course = given.copy_course(tmp_path / "course", "tests/")
     save(course / "lessons/tour/ada.ipynb", "T.4", "right")
