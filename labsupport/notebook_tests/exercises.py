@@ -105,14 +105,20 @@ class _Renamed:
     """A plugin that names the notebooks which were tested in place of the course's own."""
 
     def __init__(self) -> None:
-        self._lines: dict[object, None] = {}
+        self._copies: dict[str, set[str]] = {}
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self._lines |= {line: None for name, line in report.user_properties if name == RENAMED}
+        for name, value in report.user_properties:
+            if name == RENAMED:
+                original, _, copy = str(value).partition("/")
+                self._copies.setdefault(original, set()).add(copy)
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        for line in self._lines:
-            terminalreporter.write_line(str(line), yellow=True)
+        for original, copies in self._copies.items():
+            line = f"Tested {' and '.join(sorted(copies))}, because {original} is missing or has no answer."
+            if len(copies) > 1:
+                line += " The grader counts only the notebook with the most points, so put all your answers in one."
+            terminalreporter.write_line(line, yellow=True)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -135,8 +141,7 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
         best = Result(Outcome.UNKNOWN, str(error))
     if best.renamed:
         original = f"{Path(lesson.notebook).name}.ipynb"
-        line = f"Tested {printable(best.renamed)}, because {original} is missing or has no answer."
-        request.node.user_properties.append((RENAMED, line))
+        request.node.user_properties.append((RENAMED, f"{original}/{printable(best.renamed)}"))
     if best.outcome is Outcome.UNKNOWN:
         pytest.fail(best.text, pytrace=False)
     return best

@@ -106,3 +106,13 @@ def test_pytest_tests_a_renamed_notebook_of_the_tour_and_names_it(tmp_path):
     done = run(course, "-m", "labsupport", "pytest", "lessons", "-k", "T.4 or T.5")
     assert outcomes(done.stdout) == {"T.4": "PASSED", "T.5": "SKIPPED"}, done.stdout + done.stderr
     assert done.stdout.count("Tested ada.ipynb, because 4_key_value_stores.ipynb is missing or has no answer.") == 1
+
+
+def test_pytest_warns_that_answers_in_two_copies_do_not_add_up(tmp_path):
+    course = given.copy_course(tmp_path / "course", "tests/")
+    for name, exercise in {"a": "04.1", "b": "04.2"}.items():
+        copy = shutil.copy(course / "lessons/04_nats.ipynb", course / f"lessons/{name}.ipynb")
+        edit(copy, **{f"x-{exercise.replace('.', '-')}": f"def {catalogue.find(exercise).takes[0]}(:"})
+    done = run(course, "-m", "labsupport", "pytest", "lessons", "-k", "04.1 or 04.2")
+    assert "Tested a.ipynb and b.ipynb, because" in done.stdout, done.stdout + done.stderr
+    assert "put all your answers in one" in done.stdout
