@@ -15,6 +15,7 @@ from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.intake import ungraded
 from labsupport.grading.intake.reader import CELL_ID
 from labsupport.lessons import catalogue
+from labsupport.questions.question import call_in
 
 
 def notebooks_of(pristine: Pristine, folder: Path) -> list[Path]:
@@ -46,7 +47,7 @@ def has_exercise(lesson: Lesson, path: Path) -> bool:
         return False
     except notebooks.Unreadable:
         return ungraded.has_task(lesson, {found.decode() for found in CELL_ID.findall(data)})
-    return ungraded.has_task(lesson, {cell.name for cell in cells}, {cell.source.strip() for cell in cells})
+    return ungraded.has_task(lesson, {cell.name for cell in cells}, {call_in(cell.source) for cell in cells})
 
 
 def _may_have_answer(pristine: Pristine, path: Path, if_unreadable: bool = True) -> bool:

@@ -113,6 +113,14 @@ def test_pack_names_the_question_and_the_line_of_a_syntax_error_once(course, tmp
     assert re.findall("Warning: (.*)", printed) == ["a cell for 60.1 is not valid Python at line 2: return n //"]
 
 
+@pytest.mark.long
+def test_pack_finds_a_renamed_notebook_of_questions(course, tmp_path):
+    labsupport("release", "--extra", course, "--for-learners", tmp_path / "edition", "--lessons", "60")
+    lessons = tmp_path / "edition" / "lessons"
+    save(lessons / "mine.ipynb", answered(lessons / NAME, RIGHT))
+    assert "In mine.ipynb, the grader finds" in labsupport("pack", "60", cwd=lessons.parent)
+
+
 def test_an_open_review_follows_a_corrected_question(tmp_path):
     course = tmp_path / "own"
     solved = course / "solutions" / NAME
