@@ -50,7 +50,7 @@ class AfterCell(Slot):
     RAN_CELLS = "note how the cell ended"  # notebook.ran_cells
     # Advice belongs directly below the traceback, and must describe the servers before a later hook restores them.
     ERROR_ADVICE = "add advice to the error"  # notebook.error_advice
-    EDITOR_INTERRUPT = "list what the interrupt has ended"  # notebook.interrupts
+    EDITOR_INTERRUPT = "explain the interrupt"  # notebook.interrupts
     GENERATED_MODULES = "compare the modules that protoc has generated"  # notebook.stale_protobuf
     CALLBACK_OUTPUT = "make room for the output of the cell's widgets"  # processes.widget_callbacks
     WATCHED_MESSAGES = "draw the cell's messages"  # workbench.watch
