@@ -579,10 +579,10 @@ def test_a_breakpoint_does_not_stop_the_code(judge, call):
 def test_a_compiled_library_with_relative_file_names_is_not_the_learners_code(judge):
     body = """
         # Cython names its frames like this, and `linecache` finds such a file through `sys.path`.
-        exec(compile("raise ValueError('refused')", "cassandra/cluster.py", "exec"))
+        exec(compile("raise ValueError('refused')", "_pytest/runner.py", "exec"))
     """
     verdict = judge(body)
-    assert not [line for line in verdict.evidence if line.lstrip().startswith("cluster.py")]
+    assert not [line for line in verdict.evidence if line.lstrip().startswith("runner.py")]
     raised = [str(event) for event in verdict.record.events if "raises ValueError" in str(event)]
     assert raised and all("line 4" in event for event in raised), raised
 
