@@ -43,9 +43,7 @@ def choose_opening(
     if cited:
         return cited[-1], True, cited[-1].text != ABORT
     if mistakes:
-        # The code's own `raise` may be the right way to report an error to a library.
-        place = mistakes[0].place
-        return mistakes[0], True, not (place and re.match(r"raise\b", place.code))
+        return mistakes[0], True, not _is_own_raise(mistakes[0])
     if proof:
         return proof, True, False
     messages = [event for event in events if event.kind in MESSAGES and not event.is_routine]
@@ -54,3 +52,14 @@ def choose_opening(
     outputs = [event for event in events if event.kind is EventKind.OUTPUT]
     faults = [event for event in escaped if event.is_escape(Nature.FAULT)]
     return (faults or relevant or sent or outputs or events)[-1], False, False
+
+
+def _is_own_raise(event: CaseEvent) -> bool:
+    """Return whether the code meant to raise an exception, which may be the right way to report an error to a library.
+
+    Python can also reject the `raise` statement itself, for example because of a misspelled class.
+    """
+    code = event.place.code if event.place else ""
+    kind = event.raised.kind if event.raised else ""
+    is_rejected = kind in ("NameError", "AttributeError", "TypeError") and kind not in code
+    return bool(re.search(r"(^|: )raise\b", code)) and not is_rejected
