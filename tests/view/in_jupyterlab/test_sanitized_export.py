@@ -78,6 +78,7 @@ def test_the_default_export_shows_prose_pictures_verdicts_and_the_last_state_of_
         expect(page.locator(".lab-result").first).to_contain_text("FAIL")
         expect(page.locator("figure.lab-st svg text:visible").first).to_be_visible()
         expect(page.locator(".lab-run").first).to_contain_text('"Sanitize HTML output" unticked')
+        expect(page.locator(".lab-run pre").first).to_have_css("font-family", re.compile("monospace"))
         outputs = [output.inner_text() for output in page.locator(".jp-OutputArea").all()]
         for shown, text in zip(outputs[-len(VIEWS) :], VIEWS.values(), strict=True):
             assert text in shown
