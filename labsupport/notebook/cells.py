@@ -286,7 +286,6 @@ def run_attempt(attempt: Attempt, objects: Sequence[Any] = ()) -> VerdictCard:
             viewer=RunViewer.of(production),
             is_run_open=False,
             was_only_testing=exercise._was_only_testing(production),
-            has_viewer_below=debugger.stays_below_card(),
         )
     return card
 
@@ -432,7 +431,6 @@ def _report(attempt: Attempt, verdict: Verdict, notes: Sequence[str]) -> CheckRe
         viewer=RunViewer.of(verdict),
         is_run_open=attempt.case is not None,
         was_only_testing=exercise._was_only_testing(verdict),
-        has_viewer_below=debugger.stays_below_card(),
     )
     if NBGRADER in os.environ and not card and attempt.case is None:
         raise LearnerError(card.text())

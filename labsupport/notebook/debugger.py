@@ -57,11 +57,6 @@ def open_after_cell(exercise: Exercise, verdict: Verdict, answer: Answer) -> Non
     hooks.add(shell, hooks.AfterCell.FAILING_RUN, show)
 
 
-def stays_below_card() -> bool:
-    """Return whether the editor is VS Code, in which the failing run cannot move into its verdict's card."""
-    return running_cell_id().startswith("vscode-notebook-cell:")
-
-
 def view_failure(exercise: Exercise, verdict: Verdict, answer: Answer) -> RunViewer | NoRecording | None:
     """Repeat a verdict's failing run in a child process, and return its viewer or the reason why there is none.
 

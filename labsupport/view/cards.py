@@ -144,7 +144,6 @@ class VerdictCard(Card):
         is_in_notebook: Whether the card appears in a notebook, where a hint can link to its passage.
         was_only_testing: Whether the verdict's requirement is only what the case tests, and not known to be broken. A
             verdict with a `record` and without a diagnosis implies this.
-        has_viewer_below: Whether the view of the run follows in an output of its own, and stays there.
     """
 
     verdict: Verdict
@@ -168,7 +167,6 @@ class VerdictCard(Card):
     hardened: str = ""
     is_in_notebook: bool = False
     was_only_testing: bool = False
-    has_viewer_below: bool = False
 
     def __post_init__(self) -> None:
         is_unfinished = self.verdict.cause is Cause.UNFINISHED
@@ -311,8 +309,7 @@ class VerdictCard(Card):
             yield folded_run(self.viewer.html(), self.is_run_open)
         elif verdict.trace is not None:
             picture = SpaceTime(verdict.trace, "\n".join(verdict.evidence)).html(live)
-            title = DIAGRAM if self.has_viewer_below else STEPS
-            yield folded_run(picture, title=title) if live else folded(DIAGRAM, picture)
+            yield folded_run(picture, title=DIAGRAM) if live else folded(DIAGRAM, picture)
         if verdict and self.solution:
             yield folded("Compare with the reference solution", help_folds.solution_html(self.solution, self.hardened))
         for title, text in self._details().items():

@@ -9,7 +9,7 @@ from labsupport.checks.run import case_requirements
 from labsupport.grading.assembly import notebooks
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook import cells, debugger, hints, record
+from labsupport.notebook import cells, hints, record
 from labsupport.view.cards import HAPPENED, as_sentence
 from tests.checks.own_exercises import once_known
 from tests.judging import TESTS
@@ -102,16 +102,6 @@ def test_a_hint_advises_undoing_only_if_an_earlier_version_is_known_to_pass(pass
 def test_a_typo_in_the_simulator_is_quoted_once_and_breaks_no_requirement(check):
     shown, _ = views(check("10.2", step("10.2", 2).replace("return None", "return none")))
     assert shown.count("return none") == 1 and "NameError" in shown and "requirement:" not in shown
-
-
-@pytest.mark.parametrize(
-    ("cell_id", "title"), [("check-10-2", "Step through the run"), ("vscode-notebook-cell:/a#W1", "Diagram of the run")]
-)
-def test_only_in_vs_code_the_diagram_leaves_its_title_to_the_viewer_below(check, monkeypatch, cell_id, title):
-    monkeypatch.setattr(debugger, "running_cell_id", lambda: cell_id)
-    monkeypatch.setattr(debugger, "open_after_cell", lambda *_: None)
-    card = check("10.2", step("10.2", 2).replace("return None", "return none"))
-    assert BeautifulSoup(card.page(), "html.parser").select_one(".lab-steps > summary").text == title
 
 
 @pytest.mark.xdist_group("08.2")

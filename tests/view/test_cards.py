@@ -105,7 +105,7 @@ def test_only_the_result_itself_is_unfolded(trace):
     assert [summary.text for summary in page.select(".lab-result > details:not([open]) > summary")] == [
         "Hint 1 of 2",
         "Test cases 1 of 3 passed",
-        "Step through the run",
+        "Diagram of the run",
         "Run it again",
         "What your code printed",
     ]

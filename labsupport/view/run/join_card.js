@@ -7,7 +7,7 @@
   if (!card) return;
   const fold = card.querySelector(".lab-steps");
   if (fold) {
-    fold.firstElementChild.textContent = output.querySelector("summary").textContent; // VS Code saves another title.
+    fold.firstElementChild.textContent = output.querySelector("summary").textContent; // Until now, it had only a diagram.
     fold.lastElementChild.replaceWith(output.querySelector(".lab-run"));
   } else {
     (card.querySelector(".lab-production") ?? card).append(output.querySelector(".lab-steps"));

@@ -149,8 +149,8 @@ def test_the_run_viewer_starts_in_a_closed_fold_and_cannot_fill_the_window(page,
 
 
 @pytest.mark.parametrize("is_jupyterlab", [False, True])
-def test_a_card_from_vs_code_has_one_fold_to_step_through_the_run(page, trace, is_jupyterlab):
-    card = dataclasses.replace(with_run(VerdictCard, trace), has_viewer_below=True).page()
+def test_a_card_has_one_fold_to_step_through_the_run(page, trace, is_jupyterlab):
+    card = with_run(VerdictCard, trace).page()
     viewer = VIEWS["a rewound run"](trace).page()
     if is_jupyterlab:
         page.set_content(f'<div class="jp-OutputArea"><div class="jp-OutputArea-executeResult">{card}</div>{viewer}')
@@ -168,6 +168,6 @@ def test_each_diagram_of_an_output_gets_its_own_player(page, trace):
     page.set_content(page_of("dark", has_jupyter_colors=True))
     page.evaluate(SHOW, ["verdict", card.page()])
     assert page.locator("figure[data-live]").count() == 2
-    page.get_by_text("Step through the run").first.click()
+    page.get_by_text("Diagram of the run").first.click()
     page.get_by_role("button", name="First").click()
     expect(page.locator(".lab-position").first).to_contain_text("Event 1 of")
