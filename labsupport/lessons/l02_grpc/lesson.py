@@ -157,7 +157,7 @@ LESSON = Lesson(
                     requirements=[6],
                     passage="Status codes and error handling",
                     question=(
-                        "An unknown language raises `KeyError` in `greetings`, and the client sees only "
+                        "If the `KeyError` for an unknown language escapes from a method, the client sees only "
                         "`UNKNOWN`. How did `FailingNumbers` get `OUT_OF_RANGE` to its client? Which lines of "
                         "`greetings` run for a request with an empty name and no languages?"
                     ),

@@ -262,8 +262,8 @@ LESSON = Lesson(
                     passage="Detecting failed consumers",
                     question=(
                         "`apply` spends 30 seconds on one job, while the client's heartbeats continue in the "
-                        "background. Which call does your loop not make during that time? Which of the two six-second "
-                        "limits in `options` does that exceed?"
+                        "background. Which call does your loop not make during that time? Which setting in `options` "
+                        "limits that pause?"
                     ),
                     hint=(
                         "Set `max.poll.interval.ms` well above 30 seconds, after `**options` so that your value wins. "

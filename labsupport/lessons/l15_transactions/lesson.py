@@ -242,8 +242,8 @@ LESSON = Lesson(
                 ),
                 "ignores_the_log": (
                     "Your code finished a transaction in the opposite way to its logged decision. Other participants "
-                    "may already have followed the log, so the transaction is no longer atomic. Look the decision up "
-                    "under the transaction's ID, without the prefix, and apply it."
+                    "may already have followed the log, and then the transaction is not atomic. Look the decision up "
+                    "under its `txid`, which is all of the GID after `shop:`, and apply it."
                 ),
                 "commits_without_decision": (
                     "Your code chose to commit a transaction that had no decision in the log. The participants that "

@@ -97,7 +97,7 @@ class Following(Stage):
             self.must(
                 not error.startswith("TimeoutError"),
                 misconception={"silence_ends_it": "nats: timeout" in error},
-                sentence="your subscriber ended while no card was printed, and missed the next one",
+                sentence="your subscriber ended while no card was printed, so it would miss the next one",
                 got=error,
             )
             raise
