@@ -454,7 +454,7 @@ LESSON = Lesson(
                     requirements=[7],
                     passage="Broadcast and gossip",
                     question=(
-                        "n2 already has 10 and 20, but the timer of n1 keeps sending both. How could n1 learn "
+                        "n2 already has 10 and 20, so the timer of n1 should stop sending them. How could n1 learn "
                         'what belongs in `self.acknowledged["n2"]`? What is left to send when that set is `{10}`, '
                         "and when it is `{10, 20}`?"
                     ),

@@ -756,7 +756,7 @@ LESSON = Lesson(
                     requirements=[4, 6],
                     passage="Status codes and error handling",
                     question=(
-                        "`Price` fails with `NOT_FOUND`, but the customer receives `UNKNOWN`. In what form "
+                        "`Price` fails with `NOT_FOUND`, and the customer must receive that status too. In what form "
                         "does the depot's status arrive in `Buy`? How does `status_of` read a status, and how does "
                         "`FailingNumbers` send one?"
                     ),
@@ -774,9 +774,10 @@ LESSON = Lesson(
                     requirements=[3, 7],
                     passage="Exponential backoff and jitter",
                     question=(
-                        "The first `UNAVAILABLE` from `Price` ends your `Buy`, whereas the lesson's client of "
-                        "`RecoveringNumbers` outlasts three. Which of your lines would belong inside its loop, and "
-                        "which outcomes would leave it? Where must `limit_s` live if two customers retry at once?"
+                        "Without a retry, the first `UNAVAILABLE` from `Price` ends `Buy`. The lesson's client of "
+                        "`RecoveringNumbers` outlasts three such errors. Which of your lines would belong inside its "
+                        "loop, and which outcomes would leave it? Where must `limit_s` live if two customers retry at "
+                        "once?"
                     ),
                     hint=(
                         "Call `Price` in a loop. After `UNAVAILABLE`, call `self.sleep` with `self.random()` times a "

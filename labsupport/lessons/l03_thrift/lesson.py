@@ -97,7 +97,7 @@ LESSON = Lesson(
                     requirements=[2, 4],
                     passage="Declared and undeclared exceptions",
                     question=(
-                        "For 7 divided by 0, your handler raises `ZeroDivisionError`, and the client sees "
+                        "If 7 divided by 0 raises `ZeroDivisionError` in your handler, the client sees "
                         "only an internal error. Which of the two errors of `AdditionOnlyHandler` arrived intact, and "
                         "how was it created? At which line can you first know that the division will fail?"
                     ),

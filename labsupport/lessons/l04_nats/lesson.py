@@ -169,7 +169,7 @@ LESSON = Lesson(
                     requirements=[1],
                     passage="Load balancing with queue groups",
                     question=(
-                        "Two of your workers subscribe to one subject, and both compute every sum. In the "
+                        "Two of your workers subscribe to one subject, and only one should compute each sum. In the "
                         "lesson, each of the `ordinary` subscriptions received all 12 tasks, while the `members` "
                         "shared them. How did the server know the difference?"
                     ),

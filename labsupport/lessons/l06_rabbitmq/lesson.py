@@ -234,7 +234,7 @@ LESSON = Lesson(
                     requirements=[3, 5],
                     passage="The four outcomes of a publish",
                     question=(
-                        "Your `basic_publish` returns None for the queued `tea`, the unroutable `oil` and the "
+                        "By default, `basic_publish` returns None for the queued `tea`, the unroutable `oil` and the "
                         "rejected `rye` alike. What makes the broker respond to a publish at all, and what more did "
                         "the lesson's `odrer.paid.eu` need? How does pika then report `oil` and `rye`?"
                     ),
@@ -250,9 +250,9 @@ LESSON = Lesson(
                     requirements=[4],
                     passage="Durability and persistence",
                     question=(
-                        "The broker confirmed `tea`, but after its restart the durable queue `orders` is "
-                        "empty. What does `durable=True` preserve? How does the lesson's `basic_publish` to `letters` "
-                        "differ from yours?"
+                        "The broker confirms `tea` and then restarts, and `tea` must still be in the queue `orders`. "
+                        "What does `durable=True` preserve? How does the lesson's `basic_publish` to `letters` differ "
+                        "from yours?"
                     ),
                     hint=(
                         "Make the queue durable, and pass `properties=pika.BasicProperties(delivery_mode=2)` to "

@@ -304,9 +304,9 @@ LESSON = Lesson(
                     "idea",
                     ["one seat is taken and another is free", "another person books the seat concurrently"],
                     requirements=[2, 3],
-                    question="Bob's `INSERT` for 12A overwrites Ann's row. Why would the lesson's `BOOK_12A` not do "
-                    "that? If Ann and Bob each send such a statement for the seat that she already owns, what in the "
-                    "result shows which of them should get True?",
+                    question="A plain `INSERT` from Bob for 12A overwrites Ann's row. Why would the lesson's "
+                    "`BOOK_12A` not do that? If Ann and Bob each send a statement like `BOOK_12A` for the seat that "
+                    "she already owns, what in the result shows which of them should get True?",
                     passage="Lightweight transactions",
                     hint="Add `IF NOT EXISTS`, and get the result with `one()`. If `applied` is false, the row names "
                     "the seat's owner. Return whether the insert was applied or that owner is `person`.",
@@ -390,9 +390,9 @@ LESSON = Lesson(
                     "idea",
                     ["the source's balance is too low"],
                     requirements=[3],
-                    question="Ann has 30 and sends 70, which leaves her with -40. What in `put_if_absent` lets "
-                    "DynamoDB itself refuse a write, and what is its counterpart for `debit`? How does `register` "
-                    "learn of a refusal?",
+                    question="Ann has 30 and sends 70, so an unconditional debit would leave her with -40. What in "
+                    "`put_if_absent` lets DynamoDB itself refuse a write, and what is its counterpart for `debit`? "
+                    "How does `register` learn of a refusal?",
                     passage="Conditional writes and transactions",
                     hint="Give the debit a `ConditionExpression` that compares `balance` with `:amount`. A failed "
                     "condition raises `client.exceptions.TransactionCanceledException`. Catch it, and return False.",

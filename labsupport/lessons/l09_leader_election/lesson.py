@@ -37,9 +37,9 @@ LESSON = Lesson(
                         "all nodes crash, and all except n5 restart",
                     ],
                     requirements=[2, 4],
-                    question="n5 sends `Coordinator` once, so n1 receives nothing more, whether n5 is healthy or has "
-                    "crashed. Which of the two supplied timers could keep a healthy n5 sending? Which could make n1 "
-                    "notice a silence, and what should postpone it?",
+                    question="If n5 sends `Coordinator` only once, n1 receives nothing more, whether n5 is healthy or "
+                    "has crashed. Which of the two supplied timers could keep a healthy n5 sending? Which could make "
+                    "n1 notice a silence, and what should postpone it?",
                     passage="The bully algorithm",
                     hint="Let the leader set `announce` again after each announcement. Each Coordinator message "
                     "restarts the receiver's `leader_timeout`, which must last for several heartbeats.",

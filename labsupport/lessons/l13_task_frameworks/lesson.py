@@ -245,7 +245,7 @@ LESSON = Lesson(
                     ["a worker crashes during a task"],
                     requirements=[2],
                     question="w2 receives task 2 at second 0, and crashes. At second 5, w1 sends `Free`. What does "
-                    "`self.deadlines[2]` hold, and why does your `on_free` pass over that task?",
+                    "`self.deadlines[2]` hold, and what should `on_free` conclude from it?",
                     passage="The coordinator's protocol",
                     hint="In on_free, also choose a task whose deadline has passed, and give it a new deadline.",
                 ),

@@ -268,7 +268,7 @@ LESSON = Lesson(
                     ],
                     requirements=[2],
                     question="g1 applied the append, and the client's retry reaches g2. How would g1 have answered "
-                    "that retry, and why does g2 answer differently?",
+                    "that retry, and what does g2 need to give the same response?",
                     passage="Live migration",
                     hint="Move the shard's session table together with its data, without replacing a newer session.",
                 ),
