@@ -697,7 +697,7 @@ class Stage:
         for position in range(1, self._normal_counts[kind] + 1):
             stop = self.wire.stop_at(functools.partial(self._is_match, kind, behind), position)
             child = call()
-            self.inputs.tell("fault point", f"{kind} {position} of the call")
+            self.inputs.tell("fault point", f"{kind} {position} of those that this case holds back in turn")
             self.until(functools.partial(self.is_held, stop, child), what="the call to finish", by=child)
             if not self.reached("a message is held back", stop.reached):
                 stop.release()
@@ -729,7 +729,7 @@ class Stage:
         for position in range(1, MAX_FAULT_POINTS + 1):
             stop = self.wire.stop_at(lambda event: event.kind != "other" and wanted(event), position)
             child = start()
-            self.inputs.tell("fault point", f"message {position} of the unit of work")
+            self.inputs.tell("fault point", f"message {position} of those that this case holds back in turn")
             self.until(functools.partial(_is_held_or, is_done, stop, child), what=what, by=child)
             if not self.reached("a message is held back", stop.reached):
                 stop.release()

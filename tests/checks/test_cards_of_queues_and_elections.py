@@ -94,3 +94,9 @@ def test_the_first_hints_of_the_election_cover_a_timeout_without_heartbeats():
     ladder = catalogue.find("09.1")._ladder(0)
     assert "forget" in ladder.hints[0] and "leader_timeout" not in ladder.hints[0]
     assert "leader_timeout" in ladder.hints[1]
+
+
+@pytest.mark.long
+def test_a_card_shows_a_deleted_leader_key_as_none(verdict_on):
+    verdict = verdict_on("09.2", edited_source("wrong_answers/09.2/gives_up_a_foreign_place.py"))
+    assert any(line.startswith("etcd: leader is None, ") for line in verdict.evidence), VerdictCard(verdict).text()

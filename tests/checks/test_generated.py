@@ -70,7 +70,7 @@ def test_a_crash_at_each_message_finds_a_gap_and_the_verdict_tells_where(tmp_pat
     assert [state for _, state in verdict.situations] == ["not applicable", "passed", "failed"]
     assert verdict.cleared_share == 2 / 3
     assert verdict.requirement == "move atomically (item 1)"
-    assert "fault point: message 3 " in verdict.evidence[-1]
+    assert "fault point: message 3 of those that this case holds back" in verdict.evidence[-1]
 
 
 @pytest.mark.parametrize(("body", "state"), [("r.mset({'from': 0, 'to': 1})", "passed"), ("pass", "not applicable")])

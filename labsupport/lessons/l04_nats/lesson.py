@@ -57,7 +57,7 @@ LESSON = Lesson(
                     requirements=[5, 6],
                     passage="Draining a subscription",
                     question=(
-                        "Twenty messages are still waiting in the client's buffer when `stop.wait()` returns. "
+                        "Suppose that twenty messages are still in the client's buffer when `stop` is set. "
                         "The lesson's `count_handled` handled none of its twenty in one run, and all of them in the "
                         "other. What made the difference?"
                     ),

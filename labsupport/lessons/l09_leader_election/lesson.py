@@ -194,7 +194,7 @@ LESSON = Lesson(
                     "to be elected again?",
                     passage="Leases in etcd",
                     hint="When `keep_alive` or `put_if_leader` returns False, leave the inner loop with `break` "
-                    "instead of returning. The outer loop then campaigns again, with a new lease.",
+                    "instead of returning. The outer loop must then campaign again, with a new lease.",
                 ),
                 "Resign": StagePlan(
                     "hardening",

@@ -171,7 +171,7 @@ class LockCheck(Stage):
         misconception = "writes_without_its_lock"
         for ann, held in self.each_command_after_read():
             last_command = self.let_bob_take_over(ann, held, misconception)
-            self.kill(ann, last_command, why="the test case is over")
+            self.kill(ann, last_command, why="this round of the test case is over")
             self.reset_store()
             # Delaying the first command after the read did no harm. If delaying a later one does, the answer checks
             # the lock and writes in separate commands.

@@ -90,7 +90,7 @@ class LeaseLeaderCheck(Stage):
         self.story("")
 
     def facts(self) -> list[str]:
-        return [f"etcd: leader is {self.leader_name()!r}, schedule is {self.schedule()!r}"]
+        return [f"etcd: leader is {etcd.get(self.url, 'leader')!r}, schedule is {self.schedule()!r}"]
 
     def elect_ann(self) -> None:
         """Start Ann, and wait until she has written several schedules as the leader."""
