@@ -15,6 +15,8 @@ def stop_rpc_servers() -> None:
     thrift.stop_background_servers()
     if grpc := sys.modules.get("grpc"):
         # Lessons start these with gRPC's own API, which keeps no list of its servers.
+        # Avoid `gc.get_objects`. A collection while that list exists reverses the order of finalizers, and asyncio then
+        # reports every connection that was reset as an exception that was never retrieved.
         kinds = grpc.Server.__subclasses__()
-        for server in [each for each in gc.get_objects() if type(each) in kinds]:
+        for server in [each for each in gc.get_referrers(*kinds) if type(each) in kinds]:
             server.stop(grace=None).wait(STOP_TIMEOUT_S)
