@@ -11,11 +11,9 @@ import contextlib
 import gc
 import os
 import socket
-import sys
 import threading
 import time
 
-import grpc  # noqa: F401  (`stop_rpc_servers` searches only if this is imported.)
 import pytest
 import redis as redis_client
 
@@ -23,7 +21,6 @@ from labsupport.errors import LearnerError
 from labsupport.processes import platforms
 from labsupport.services import Etcd, Proxy, Redis
 from labsupport.services.probes import http
-from labsupport.services.rpc_servers import stop_rpc_servers
 from tests.waiting import until
 
 WAIT_S = 20.0
@@ -139,11 +136,7 @@ def test_a_reset_by_the_client_is_forwarded_to_the_server(echo, client):
     until(lambda: echo.ends == ["reset"])
 
 
-def test_a_reset_is_not_logged_if_garbage_is_collected_during_the_search_for_rpc_servers(echo, caplog):
-    def collect_after_search(frame, event, function):
-        if event == "c_return" and function.__module__ == "gc":
-            gc.collect()
-
+def test_asyncio_logs_no_reset_whatever_the_order_of_finalizers(echo, caplog):
     def reset_a_connection():
         with Proxy(echo.url) as proxy, socket.create_connection(("127.0.0.1", proxy.port), WAIT_S) as client:
             until(lambda: echo.accepted)
@@ -151,13 +144,15 @@ def test_a_reset_is_not_logged_if_garbage_is_collected_during_the_search_for_rpc
             client.close()
             until(lambda: echo.ends)
 
-    gc.disable()  # The connection's objects must still exist when the search begins.
+    gc.collect()
+    caplog.clear()
+    gc.disable()
     try:
         reset_a_connection()
-        sys.setprofile(collect_after_search)
-        stop_rpc_servers()
+        everything = gc.get_objects()  # A collection now reverses the order of the connection's objects.
+        gc.collect()
+        everything.clear()
     finally:
-        sys.setprofile(None)
         gc.enable()
     gc.collect()
     assert "never retrieved" not in caplog.text

@@ -86,6 +86,8 @@ class Side(asyncio.StreamReader):
     async def open(self, **where: Any) -> None:
         """Connect the socket. The keyword arguments are passed to `loop.create_connection`."""
         protocol = asyncio.StreamReaderProtocol(self, loop=self.relay.loop)
+        # Only `wait_closed` uses this future. If a reset were stored in it, asyncio could log that as never retrieved.
+        protocol._closed.cancel()  # type: ignore[attr-defined]
         transport, _ = await self.relay.loop.create_connection(lambda: protocol, **where)
         self.writer = asyncio.StreamWriter(transport, protocol, self, self.relay.loop)
         self.sock = self.sock or transport.get_extra_info("socket")
