@@ -16,7 +16,7 @@ def stop_rpc_servers() -> None:
     if grpc := sys.modules.get("grpc"):
         # Lessons start these with gRPC's own API, which keeps no list of its servers.
         # Avoid `gc.get_objects`. A collection while that list exists reverses the order of finalizers, and asyncio then
-        # reports a client's reset connection as an exception that was never retrieved.
+        # reports a reset of any of its streams as an exception that was never retrieved.
         kinds = grpc.Server.__subclasses__()
         for server in [each for each in gc.get_referrers(*kinds) if type(each) in kinds]:
             server.stop(grace=None).wait(STOP_TIMEOUT_S)

@@ -149,7 +149,7 @@ def test_asyncio_logs_no_reset_whatever_the_order_of_finalizers(echo, caplog):
     gc.disable()
     try:
         reset_a_connection()
-        everything = gc.get_objects()  # A collection now reverses the order of the connection's objects.
+        everything = gc.get_objects()  # While this list exists, a collection reverses the order of finalizers.
         gc.collect()
         everything.clear()
     finally:
