@@ -104,6 +104,10 @@ class RpcStage(Stage):
         """Return the text of a call in either direction. Override this if a driver's function hides the learner's."""
         return format_call(function, arguments)
 
+    def describe_result(self, function: str, result: Any) -> str:
+        """Return the text of a driver's result. Override this if the learner's code did not return that value."""
+        return _returns(result)
+
     # ---------------------------------------------------------------- the history
 
     def before_each(self) -> None:
@@ -172,13 +176,14 @@ class RpcStage(Stage):
         self.exchanges("check", function, text, sent=False)
         asked = self.peer.ask(function, *arguments)
         self.until(asked.done, what=f"{one_line(text)} to return")
-        self.last_reply = self.passes(_outcome(asked))
+        self.last_reply = self.passes(_outcome(asked, functools.partial(self.describe_result, function)))
         return asked
 
     def begin_call(self, function: str, *arguments: Any) -> ShownCall:
         """Call a function in the child process without waiting, and return a future for its result."""
         text = self.describe_call(function, arguments)
-        return shown_call(self.wire, self.who, text, functools.partial(self.peer.ask, function, *arguments))
+        ask = functools.partial(self.peer.ask, function, *arguments)
+        return shown_call(self.wire, self.who, text, ask, functools.partial(self.describe_result, function))
 
     def ask(self, function: str, *arguments: Any) -> Any:
         """Call a function in the child process and return its result. If it raises, the learner's answer fails."""
@@ -206,7 +211,14 @@ def format_call(function: str, arguments: Sequence[Any]) -> str:
     return f"{function}({', '.join(map(repr, arguments))})"
 
 
-def shown_call(wire: Wiretap, who: str, text: str, ask: Callable[[], Future]) -> ShownCall:
+def _returns(result: Any) -> str:
+    is_long_list = isinstance(result, list) and len(result) > 2  # The end of its text may be cut off.
+    return f"returns {f'{len(result)} items: ' if is_long_list else ''}{result!r}"
+
+
+def shown_call(
+    wire: Wiretap, who: str, text: str, ask: Callable[[], Future], describe: Callable[[Any], str] = _returns
+) -> ShownCall:
     """Call `ask`, which calls a function in the process `who`, and show that call as `text` and later its outcome.
 
     The returned future completes only after the outcome is in `wire.shown`, so that a verdict on it includes it.
@@ -215,7 +227,7 @@ def shown_call(wire: Wiretap, who: str, text: str, ask: Callable[[], Future]) ->
     outcome = ShownCall()
 
     def finish(asked: Future) -> None:
-        result = _outcome(asked)
+        result = _outcome(asked, describe)
         outcome.reply = wire.show_message(who, "check", Caption(result.split()[0], f"{name} {result}"), sent=True)
         if error := asked.exception():
             outcome.set_exception(error)
@@ -227,12 +239,8 @@ def shown_call(wire: Wiretap, who: str, text: str, ask: Callable[[], Future]) ->
     return outcome
 
 
-def _outcome(asked: Future) -> str:
-    if asked.exception():
-        return f"raises {asked.exception()}"
-    result = asked.result()
-    is_long_list = isinstance(result, list) and len(result) > 2  # The end of its text may be cut off.
-    return f"returns {f'{len(result)} items: ' if is_long_list else ''}{result!r}"
+def _outcome(asked: Future, describe: Callable[[Any], str]) -> str:
+    return f"raises {asked.exception()}" if asked.exception() else describe(asked.result())
 
 
 def beside(function: Callable[..., Any], *arguments: Any) -> Future:

@@ -13,6 +13,7 @@ from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_diagnoses import faulty_source
+from tests.lessons.edited_solution import full_source
 
 judge = judging.judge
 
@@ -95,3 +96,19 @@ def test_a_card_says_what_the_check_observed(name, judge, tmp_path):
     verdict = once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
     assert verdict.misconception == diagnosis and judging.is_right(verdict, diagnosis), VerdictCard(verdict).text()
     assert words in f"{verdict.summary} {verdict.expected} {verdict.got}", VerdictCard(verdict).text()
+
+
+@pytest.mark.long
+def test_a_card_shows_a_callers_results_and_not_those_of_the_checks_driver(judge, tmp_path):
+    exercise = catalogue.find("03.3")
+
+    def card_of(name):
+        path = tmp_path / f"{name}.py"
+        path.write_text(full_source(judging.TESTS / "wrong_answers" / "03.3" / path.name), "utf-8")
+        return VerdictCard(once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1)))
+
+    created = card_of("first_failure_sticks").text()
+    assert "created as callers[0]" in created and "returns 0" not in created, created
+    late = card_of("late_reply_taken_for_the_next").text()
+    assert "got: Item(sku='late', quantity=1)" in late and "returns Item(sku='late', quantity=1)" in late, late
+    assert "['late', 1]" not in late, late

@@ -108,6 +108,9 @@ class TellerStage(RpcStage):
             return "the first Teller makes the next deposit"
         return "deposit({!r}, {}, attempts={}, timeout_s={})".format(*arguments)
 
+    def describe_result(self, function: str, result: Any) -> str:
+        return super().describe_result(function, result) if function == "deposit" else "ready"
+
     def deposit(
         self, *faults: str, sign: int = 1, attempts: int = 8, timeout_s: float = 5.0, to_zero: bool = False
     ) -> tuple[Any, int]:

@@ -58,6 +58,11 @@ def use_callers(given: Any, tell: Any, check: Any) -> None:
     obey(tell, check, caller, call, close)
 
 
+def as_returned(outcome: Any) -> Any:
+    """Return the outcome of the driver's `call` as the learner knows it, in which an item is not a list."""
+    return "Item(sku={!r}, quantity={!r})".format(*outcome) if isinstance(outcome, list) else outcome
+
+
 class CallerStage(RpcStage):
     """The test cases for the client in exercise 03.3."""
 
@@ -100,6 +105,11 @@ class CallerStage(RpcStage):
         number, *others = arguments
         return format_call(f"callers[{number}].{function}", others)
 
+    def describe_result(self, function: str, result: Any) -> str:
+        if function == "caller":
+            return f"created as callers[{result}]"
+        return f"returns {as_returned(result)}" if function == "call" else "returns"
+
     def new_caller(self, server: ThriftServer, pair: Pair = DEFAULT_PAIR, timeout_s: float = LONG_TIMEOUT_S) -> int:
         """Create one of the learner's Caller objects for `server`, and return its index in the child process."""
         return self.ask("caller", server.port, *pair, timeout_s, "Shop")
@@ -122,8 +132,8 @@ class CallerStage(RpcStage):
             got == item,
             misconception=misconception,
             sentence=sentence,
-            expected=item,
-            got=got,
+            expected=as_returned(item),
+            got=as_returned(got),
             at=call.reply if isinstance(call, ShownCall) else self.last_reply,
         )
 
@@ -195,7 +205,7 @@ class CallerStage(RpcStage):
                     misconception=misconceptions,
                     sentence=sentence,
                     expected="the reply",
-                    got=got,
+                    got=as_returned(got),
                     at=first.reply,
                 )
                 for _ in range(3):

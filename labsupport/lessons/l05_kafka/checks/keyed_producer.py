@@ -100,6 +100,9 @@ class Sending(RpcStage):
         huge = ", and one that is too large for the client" if function == "send_with_huge_event" else ""
         return f"send_events({len(events)} events{huge}: {', '.join(map(repr, events))})"
 
+    def describe_result(self, function: str, result: Any) -> str:
+        return "ready" if function == "configure" else super().describe_result(function, result)
+
     def round_trip(self) -> None:
         """Wait until the broker has responded to a request, and any consumer group of the learner's code is stable."""
         self.topic.publish([("", "are you there?")])
