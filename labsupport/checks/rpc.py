@@ -106,7 +106,7 @@ class RpcStage(Stage):
 
     def describe_result(self, function: str, result: Any) -> str:
         """Return the text of a driver's result. Override this if the learner's code did not return that value."""
-        return _returns(result)
+        return format_result(result)
 
     # ---------------------------------------------------------------- the history
 
@@ -211,13 +211,18 @@ def format_call(function: str, arguments: Sequence[Any]) -> str:
     return f"{function}({', '.join(map(repr, arguments))})"
 
 
-def _returns(result: Any) -> str:
+def as_pair(value: Any) -> Any:
+    """Return a pair from a child process as the tuple that an exercise asks for. It arrives as a list."""
+    return tuple(value) if isinstance(value, list) and len(value) == 2 else value
+
+
+def format_result(result: Any) -> str:
     is_long_list = isinstance(result, list) and len(result) > 2  # The end of its text may be cut off.
     return f"returns {f'{len(result)} items: ' if is_long_list else ''}{result!r}"
 
 
 def shown_call(
-    wire: Wiretap, who: str, text: str, ask: Callable[[], Future], describe: Callable[[Any], str] = _returns
+    wire: Wiretap, who: str, text: str, ask: Callable[[], Future], describe: Callable[[Any], str] = format_result
 ) -> ShownCall:
     """Call `ask`, which calls a function in the process `who`, and show that call as `text` and later its outcome.
 

@@ -99,16 +99,20 @@ def test_a_card_says_what_the_check_observed(name, judge, tmp_path):
 
 
 @pytest.mark.long
-def test_a_card_shows_a_callers_results_and_not_those_of_the_checks_driver(judge, tmp_path):
-    exercise = catalogue.find("03.3")
-
-    def card_of(name):
-        path = tmp_path / f"{name}.py"
-        path.write_text(full_source(judging.TESTS / "wrong_answers" / "03.3" / path.name), "utf-8")
-        return VerdictCard(once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1)))
-
-    created = card_of("first_failure_sticks").text()
-    assert "created as callers[0]" in created and "returns 0" not in created, created
-    late = card_of("late_reply_taken_for_the_next").text()
-    assert "got: Item(sku='late', quantity=1)" in late and "returns Item(sku='late', quantity=1)" in late, late
-    assert "['late', 1]" not in late, late
+@pytest.mark.parametrize(
+    ("stored", "shown", "hidden"),
+    [
+        ("02.3/timeout_taken_as_did_not_happen", "check: returns ('refused', None)", "['"),
+        ("03.3/first_failure_sticks", "created as callers[0]", "returns 0"),
+        ("03.3/late_reply_taken_for_the_next", "got: Item(sku='late', quantity=1)", "['late', 1]"),
+        ("04.2/error_taken_for_result", "ask returns ('done', ", "['done'"),
+        ("05.1/unnamed-stops_at_refusal", "check: returns [('account-", "[['"),
+    ],
+)
+def test_a_card_shows_the_learners_result_and_not_the_drivers(stored, shown, hidden, judge, tmp_path):
+    exercise = catalogue.find(stored.partition("/")[0])
+    path = tmp_path / "answer.py"
+    path.write_text(full_source(judging.TESTS / "wrong_answers" / f"{stored}.py"), "utf-8")
+    verdict = once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
+    card = VerdictCard(verdict).text()
+    assert shown in card and hidden not in card, card

@@ -9,7 +9,7 @@ from typing import Any
 
 from grpc import StatusCode
 
-from labsupport.checks.rpc import RpcStage, obey
+from labsupport.checks.rpc import RpcStage, as_pair, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l02_grpc.checks.grpc_calls import (
@@ -109,7 +109,7 @@ class TellerStage(RpcStage):
         return "deposit({!r}, {}, attempts={}, timeout_s={})".format(*arguments)
 
     def describe_result(self, function: str, result: Any) -> str:
-        return super().describe_result(function, result) if function == "deposit" else "ready"
+        return super().describe_result(function, as_pair(result)) if function == "deposit" else "ready"
 
     def deposit(
         self, *faults: str, sign: int = 1, attempts: int = 8, timeout_s: float = 5.0, to_zero: bool = False
@@ -235,8 +235,8 @@ class TellerStage(RpcStage):
             sentence=(
                 f"your Teller did not report the deposit as done with the right balance (attempts made: {attempts})"
             ),
-            expected=expected,
-            got=outcome,
+            expected=as_pair(expected),
+            got=as_pair(outcome),
             at=self.last_reply,
             requirement=7 if faults and attempts <= len(faults) else "done",
         )
@@ -269,8 +269,8 @@ class TellerStage(RpcStage):
             outcome == ["refused", None],
             misconception="",
             sentence="your Teller did not report a rejected deposit as refused",
-            expected=["refused", None],
-            got=outcome,
+            expected=("refused", None),
+            got=as_pair(outcome),
             at=self.last_reply,
         )
         self.must_be_done()
@@ -284,8 +284,8 @@ class TellerStage(RpcStage):
                 outcome == ["unknown", None],
                 misconception=misconceptions,
                 sentence="no attempt received a response, but your Teller did not report the outcome as unknown",
-                expected=["unknown", None],
-                got=outcome,
+                expected=("unknown", None),
+                got=as_pair(outcome),
                 at=self.last_reply,
             )
 
@@ -301,7 +301,7 @@ class TellerStage(RpcStage):
                     "and your Teller reported the wrong outcome"
                 ),
                 expected="unknown, or done after a retry",
-                got=outcome,
+                got=as_pair(outcome),
                 at=self.last_reply,
             )
         self.try_fault_sequences()
@@ -333,8 +333,8 @@ class TellerStage(RpcStage):
             outcome == [result, None],
             misconception="",
             sentence=f"your Teller did not report the outcome as {result}",
-            expected=[result, None],
-            got=outcome,
+            expected=(result, None),
+            got=as_pair(outcome),
             at=self.last_reply,
             requirement=8,
         )

@@ -14,7 +14,7 @@ import time
 from typing import Any, NamedTuple
 
 from labsupport.checks.nats import NatsStage, decoded, is_obeyed, obeying
-from labsupport.checks.rpc import ShownCall
+from labsupport.checks.rpc import ShownCall, as_pair
 from labsupport.checks.run import situation
 from labsupport.observe.child import Child, Tell, own_work
 from labsupport.observe.child.peer import Peer
@@ -408,6 +408,9 @@ class Jobs(NatsStage):
         self.wire.show(f"check: its worker replies {json.dumps(reply)} to the request for {call.numbers}")
         self.send(request.reply, json.dumps(reply).encode())
 
+    def describe_result(self, result: Any) -> str:
+        return super().describe_result(as_pair(result))
+
     def _must_return_outcome(self, call: PendingAsk, status: str, value: object = None, **misconceptions: str) -> None:
         """Require ask() to return `status`, and `value` unless that is None.
 
@@ -423,7 +426,7 @@ class Jobs(NatsStage):
             misconception=misconceptions.get(str(got_status), ""),
             sentence="ask() reported the wrong outcome",
             expected=expected,
-            got=got,
+            got=as_pair(got),
             at=call.outcome.reply,
             requirement=OUTCOME_REQUIREMENTS[status],
         )

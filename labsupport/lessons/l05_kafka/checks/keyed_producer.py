@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from confluent_kafka import Producer
 
 from labsupport.checks.kafka import QUICK_PRODUCER_START, LogRecord, Topic
-from labsupport.checks.rpc import LEARNER, RpcStage, obey
+from labsupport.checks.rpc import LEARNER, RpcStage, as_pair, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.child.reporting import user_frames
@@ -101,7 +101,10 @@ class Sending(RpcStage):
         return f"send_events({len(events)} events{huge}: {', '.join(map(repr, events))})"
 
     def describe_result(self, function: str, result: Any) -> str:
-        return "ready" if function == "configure" else super().describe_result(function, result)
+        if function == "configure":
+            return "ready"
+        # The driver turns None into an empty list.
+        return super().describe_result(function, list(map(as_pair, result))) if result else "returns no events"
 
     def round_trip(self) -> None:
         """Wait until the broker has responded to a request, and any consumer group of the learner's code is stable."""
