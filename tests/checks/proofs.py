@@ -44,7 +44,7 @@ PROOFS = {
     ),
     "04.1/ready_before_flush": Proof(["will hold back all commands", r"ready\(\)$"], r"-> check: ready\(\)"),
     "04.2/ignores_the_timeout": Proof(
-        [r"ask\(.*, 120\.0\)", r"PUB jobs\.sum", "catches TimeoutError"], r"ask returns \['unknown'"
+        [r"ask\(.*, 120\.0\)", r"PUB jobs\.sum", "catches TimeoutError"], r"ask returns \('unknown'"
     ),
     "04.3/ack_before_work": Proof([r"MSG orders\..* num_delivered=1", r"\+ACK", '"total": 0'], r"NATS: \+ACK"),
     "05.1/trusts_the_leader": Proof([r"send_events\(24 events", "Produce acks=1"], "Kafka: Produce acks=1"),
