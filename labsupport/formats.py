@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from labsupport.errors import LearnerError
 
-VERSION = "1.9.0"  # pyproject.toml states the same version; a test compares them.
+VERSION = "2.0.0"  # pyproject.toml states the same version; a test compares them.
 
 
 class Format(NamedTuple):

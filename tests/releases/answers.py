@@ -12,6 +12,7 @@ from tests.releases.stored import FOLDER, files_of
 
 # test_6e69fdb.py grades the first release whole.
 NEWEST_FIRST = (
+    "e7fed467",
     "199ea30b",
     "b34085e9",
     "e0ac5953",

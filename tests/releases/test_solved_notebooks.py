@@ -34,6 +34,7 @@ TOTAL_POINTS = {
     "e0ac5953": 306,
     "b34085e9": 306,
     "199ea30b": 306,
+    "e7fed467": 306,
 }
 NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
 PRIMERS = [path for release in TOTAL_POINTS for path in files_of(release).glob("primer.ipynb")]
@@ -62,7 +63,9 @@ def test_every_exercise_of_the_release_is_worth_the_same_points(release):
     assert {exercise[:2] for exercise in points} == {path.name[:2] for path in files_of(release).glob("[0-9]*.ipynb")}
 
 
-@pytest.mark.parametrize("release", ["aa70063", "090d672", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "199ea30b"])
+@pytest.mark.parametrize(
+    "release", ["aa70063", "090d672", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "199ea30b", "e7fed467"]
+)
 def test_every_released_misconception_id_still_exists(release):
     # Only a removed production case gave this diagnosis, and the result of such a case is neither graded nor recorded.
     removed = {"04.1": {"drains_before_the_unsub"}}
@@ -129,6 +132,7 @@ def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_pat
 # In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
 # grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
 ONE_OF_EACH_RELEASE = (
+    "e7fed467/00",
     "199ea30b/00",
     "b34085e9/00",
     "e0ac5953/00",
