@@ -20,7 +20,7 @@ import pytest
 
 import labsupport
 from labsupport.lessons import catalogue
-from labsupport.publish import glossary, release
+from labsupport.publish import conversion, glossary
 from tests import given
 from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
@@ -54,7 +54,7 @@ def notebooks(folder: str) -> list[pathlib.Path]:
 
 @functools.cache
 def cells(path: pathlib.Path) -> list[dict]:
-    return list(filter(release.is_for_learners, json.loads(unedited(path).read_bytes())["cells"]))
+    return list(filter(conversion.is_for_learners, json.loads(unedited(path).read_bytes())["cells"]))
 
 
 def source(cell: dict) -> str:
@@ -193,7 +193,7 @@ def test_a_notebook_carries_no_outputs(path):
 
 @every_notebook
 def test_code_and_text_take_turns(path):
-    read = [cell for cell in cells(path) if not release.QUESTION.search(source(cell))]  # the others are folded
+    read = [cell for cell in cells(path) if not conversion.QUESTION.search(source(cell))]  # the others are folded
     kinds = itertools.groupby(read, key=lambda cell: cell["cell_type"])
     runs = [[cell["id"] for cell in group] for kind, group in kinds if kind == "code"]
     assert [run for run in runs if len(run) > CODE_CELLS_IN_A_ROW] == []
@@ -225,10 +225,10 @@ def test_questions_are_asked_before_and_answered_after_and_both_are_folded(path)
     asked, seen = (re.findall(rf'^{word}\("([^"]+)"', "\n".join(code.values()), re.M) for word in ("predict", "saw"))
     assert len(asked) >= 3 and asked == seen
     # A collapsed cell shows its first line.
-    assert all(text.startswith("# Run this cell to ") for text in code.values() if release.QUESTION.search(text))
+    assert all(text.startswith("# Run this cell to ") for text in code.values() if conversion.QUESTION.search(text))
     if path.parent.name == "lessons":
         folded = {cell["id"] for cell in cells(path) if cell["metadata"].get("jupyter", {}).get("source_hidden")}
-        assert {name for name, text in code.items() if release.QUESTION.search(text)} <= folded
+        assert {name for name, text in code.items() if conversion.QUESTION.search(text)} <= folded
 
 
 def test_what_a_lesson_is_to_show_is_said_of_cells_that_it_has():

@@ -32,7 +32,7 @@ from labsupport import locations
 from labsupport.environment import pip_settings, requirements
 from labsupport.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.services.network import ports
 from tests import given
 from tests.environment.test_lab import ask
@@ -178,7 +178,7 @@ def test_no_archive_contains_a_solution(dist):
     text = re.sub(r"\s+", "", "".join(page for name, page in pages.items() if name.endswith(".md")))
     for path in locations.notebooks_in(ROOT / "solutions").values():
         for cell_id, source in sources(path).items():
-            for region in release.REGION.finditer(source):
+            for region in conversion.REGION.finditer(source):
                 code = re.sub(r"#:.*|\s+", "", region["solution"])
                 assert len(code) < 60 or code not in re.sub(r"#:.*", "", text), cell_id
 

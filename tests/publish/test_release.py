@@ -16,7 +16,7 @@ import pytest
 
 from labsupport.errors import LabBug, LearnerError, SetupError
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, release
+from labsupport.publish import conversion, edition, release
 from tests import given
 
 
@@ -26,7 +26,7 @@ def notebook(*cells: dict) -> str:
 
 
 def released(*cells: dict) -> list[dict]:
-    return json.loads(release.learners_text(notebook(*cells)))["cells"]
+    return json.loads(conversion.learners_text(notebook(*cells)))["cells"]
 
 
 def bundle(folder: pathlib.Path) -> list[str]:
@@ -100,12 +100,12 @@ def test_a_solution_region_is_replaced_by_its_stub_with_the_same_indentation():
     solved = (
         "def f():\n    ### BEGIN SOLUTION\n    #: raise NotImplementedError('f')\n    return 1\n    ### END SOLUTION\n"
     )
-    assert release.without_solution(solved, "x") == "def f():\n    raise NotImplementedError('f')\n"
+    assert conversion.without_solution(solved, "x") == "def f():\n    raise NotImplementedError('f')\n"
 
 
 def test_a_region_without_a_stub_raises_not_implemented():
     solved = "### BEGIN SOLUTION\nx = 1\n### END SOLUTION"
-    assert release.without_solution(solved, "x") == 'raise NotImplementedError("your code here")'
+    assert conversion.without_solution(solved, "x") == 'raise NotImplementedError("your code here")'
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_a_region_without_a_stub_raises_not_implemented():
 )
 def test_unpaired_solution_markers_raise_an_error_that_names_the_cell(solved):
     with pytest.raises(LabBug, match="cell x-9-9"):
-        release.without_solution(solved, "x-9-9")
+        conversion.without_solution(solved, "x-9-9")
 
 
 def test_outputs_and_counts_are_stripped_and_ids_kept():
@@ -172,8 +172,8 @@ def test_nbgraders_schema_holds_for_every_cell(lesson):
 
 def test_releasing_a_notebook_is_deterministic_and_idempotent():
     text = notebook({"id": "a", "source": "### BEGIN SOLUTION\n1\n### END SOLUTION"})
-    once = release.learners_text(text)
-    assert release.learners_text(text) == once == release.learners_text(once)
+    once = conversion.learners_text(text)
+    assert conversion.learners_text(text) == once == conversion.learners_text(once)
 
 
 @pytest.mark.parametrize("ids", [("a", "a"), ("A b",), ("",)])

@@ -10,7 +10,7 @@ import json
 
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.notebooks import read
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.slicing import Position, Program
 from labsupport.statements import used
 from tests.releases.stored import all_notebooks
@@ -26,7 +26,7 @@ def released_runs() -> dict[str, list[int]]:
             if "exercise" in cell.tags:
                 exercise = cell.id.removeprefix("x-").replace("-", ".")
                 helpers = [source for _, source in program.slice(used(cell.source), Position(index + 1))]
-                stub = release.without_solution(cell.source, cell.id)
+                stub = conversion.without_solution(cell.source, cell.id)
                 found[exercise].update(*map(similarity.runs, [*helpers, stub, cell.source]))
     return {exercise: sorted(runs) for exercise, runs in found.items()}
 

@@ -10,7 +10,7 @@ import nbformat
 import pytest
 
 from labsupport import statements
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.workspace import corrections, folder, merge
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
@@ -30,7 +30,7 @@ def tagged(cells, tag):
 def answered(solved):
     """Return the release's learners' notebook, with the release's answers in it."""
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
-    lesson = nbformat.reads(release.learners_text(solved.read_text("utf-8")), 4)
+    lesson = nbformat.reads(conversion.learners_text(solved.read_text("utf-8")), 4)
     lesson.metadata.labsupport.version = release_of(solved)  # Today's conversion has stamped it with today's release.
     for cell in lesson.cells:
         cell.source = answers.get(cell.id, cell.source)
@@ -44,7 +44,7 @@ def update(solved, work, added=None):
     """
     name = f"lessons/{name_of(solved)}"
     answers = tagged(nbformat.read(solved, 4).cells, "exercise")
-    received = release.learners_text(solved.read_text("utf-8"))
+    received = conversion.learners_text(solved.read_text("utf-8"))
     lesson = answered(solved)
     for cell_id, source in (added or {}).items():
         index = [cell.id for cell in lesson.cells].index(cell_id)

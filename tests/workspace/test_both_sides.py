@@ -9,7 +9,7 @@ import random
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish import conflicts, release
+from labsupport.publish import conflicts, conversion, release
 from labsupport.publish.versions import cell_digest, source_of
 from labsupport.workspace import commands, merge, order, three_way
 from labsupport.workspace.folder import opened
@@ -168,10 +168,10 @@ def test_a_conflict_names_a_cell_that_only_instructors_see(tmp_path):
 
 def test_an_update_recognizes_a_lesson_that_release_refuses(tmp_path):
     solved = notebook(demo="### BEGIN PLAIN CODE\nassert True\n### END PLAIN CODE")
-    given = release.learners_text(solved.decode()).encode()
+    given = conversion.learners_text(solved.decode()).encode()
     solved, given = (data.replace(b"PLAIN CODE", b"HIDDEN TESTS") for data in (solved, given))
     with pytest.raises(LearnerError):
-        release.learners_text(solved.decode())
+        conversion.learners_text(solved.decode())
     write(tmp_path, {SOLVED: solved})
     with opened(tmp_path) as folder:
         commands._learn_checkout(folder)

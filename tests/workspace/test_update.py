@@ -14,7 +14,7 @@ import pytest
 
 from labsupport import locations
 from labsupport.errors import LearnerError, SetupError
-from labsupport.publish import release, versions
+from labsupport.publish import conversion, versions
 from labsupport.workspace import carry_over, commands, corrections, definitions, merge
 from labsupport.workspace.folder import opened
 from tests.given import path as unedited
@@ -325,7 +325,7 @@ def test_projects_beside_the_lessons_are_carried_over_and_everything_else_is_nam
 @pytest.mark.parametrize("solved", sorted(files_of("aa70063").glob("*.ipynb")), ids=lambda path: path.stem)
 def test_answers_and_notes_of_release_1_0_follow_their_cells_into_the_current_lesson(solved, tmp_path):
     name = f"lessons/{solved.name}"
-    received = release.learners_text(solved.read_text("utf-8"))
+    received = conversion.learners_text(solved.read_text("utf-8"))
     update(tmp_path, {name: received.encode()})
     lesson = json.loads(received)
     solutions = sources(solved)

@@ -14,7 +14,7 @@ from labsupport.environment import ROOT
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft
 from labsupport.processes import garbage
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.publish.api_reference import pages as api_reference
 from labsupport.publish.site import recordings, redaction
 from labsupport.publish.site.book import broken_rafts, download, landing, lesson_page, manual, wording
@@ -143,7 +143,7 @@ def test_no_page_refers_to_a_resource_on_another_host(files, pages):
 @pytest.mark.parametrize("number", ["00", "10"])
 def test_no_file_contains_a_line_of_a_solution(files, pages, number):
     solved = catalogue.solved_notebook(catalogue.lesson(number)).read_text("utf-8")
-    secret = redaction.solution_lines(nbformat.reads(solved, 4), nbformat.reads(release.learners_text(solved), 4))
+    secret = redaction.solution_lines(nbformat.reads(solved, 4), nbformat.reads(conversion.learners_text(solved), 4))
     assert len(secret) >= 4
     # Syntax highlighting splits a line into elements, so search the text of the pages as well as the raw files.
     texts = [*files.values(), *(page.get_text() for page in pages.values())]
@@ -186,7 +186,9 @@ def test_no_file_contains_a_path_of_the_build_machine(site, files):
 @pytest.mark.parametrize("number", sorted(wording.REWORDED))
 def test_every_reworded_passage_is_still_in_its_lesson(number):
     """If this fails, a lesson's text has changed. Update its entry in book/wording.py."""
-    cells = filter(release.is_for_learners, nbformat.read(catalogue.solved_notebook(catalogue.lesson(number)), 4).cells)
+    cells = filter(
+        conversion.is_for_learners, nbformat.read(catalogue.solved_notebook(catalogue.lesson(number)), 4).cells
+    )
     prose = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
     assert [passage for passage in wording.REWORDED[number] if prose.count(passage) != 1] == []
 

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from labsupport.browser import lesson_update
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.publish.site import lite
 from tests import given
 from tests.publish.site.lite_notebook import POLL_INTERVAL_MS, LiteNotebook
@@ -29,7 +29,7 @@ def answer(notebook, cell_id="x-00-1"):
 
 def test_a_notebook_from_the_site_of_release_1_0_is_merged(capsys):
     solved = (files_of("aa70063") / NAME).read_text("utf-8")
-    saved = nbformat.reads(release.learners_text(solved), 4)
+    saved = nbformat.reads(conversion.learners_text(solved), 4)
     saved.metadata.labsupport.version = "1.0.0"
     answer(saved)
     published = nbformat.read(given.path(f"lessons/{NAME}"), 4)

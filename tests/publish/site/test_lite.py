@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 from labsupport.environment import ROOT
 from labsupport.lessons import catalogue
-from labsupport.publish import release
+from labsupport.publish import conversion
 from labsupport.publish.site import redaction
 from labsupport.publish.site.lite import wording
 from tests.judging import answer_files, misconception
@@ -225,7 +225,7 @@ def test_exercise_10_2_is_solved_survives_a_reload_and_is_graded(open_page, tmp_
 def test_the_notebooks_and_their_recordings_contain_no_solution(site, number):
     lesson = catalogue.lesson(number)
     solved = catalogue.solved_notebook(lesson).read_text("utf-8")
-    secret = redaction.solution_lines(nbformat.reads(solved, 4), nbformat.reads(release.learners_text(solved), 4))
+    secret = redaction.solution_lines(nbformat.reads(solved, 4), nbformat.reads(conversion.learners_text(solved), 4))
     [wheel] = (site.folder / "lab").rglob("labsupport-*.whl")
     with zipfile.ZipFile(wheel) as archive:
         assert all(name.startswith("labsupport") for name in archive.namelist())
