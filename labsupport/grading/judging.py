@@ -81,8 +81,8 @@ class Judge:
         for done, (job, judgment) in enumerate(self._best_attempts(pending, pool), 1):
             if answers[job].is_begun:
                 judgment = dataclasses.replace(judgment, verdict=starters.as_begun(judgment.verdict))
-            if answers[job].too_new and judgment.verdict.outcome is not Outcome.PASS:
-                judgment = dataclasses.replace(judgment, review=answers[job].too_new)
+            if answers[job].mismatch and judgment.verdict.outcome is not Outcome.PASS:
+                judgment = dataclasses.replace(judgment, review=answers[job].mismatch)
             may_be_ours = judgment.verdict.outcome is Outcome.FAIL and judgment.verdict.cause is not Cause.UNFINISHED
             if may_be_ours and not self.is_remote and self._references([job.exercise]):
                 unconfirmed[job] = judgment

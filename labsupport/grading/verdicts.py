@@ -99,7 +99,7 @@ class Verdicts:
         seed = self.seed_for(exercise)
         judgment = self.stored(notebook, exercise)
         if judgment is None:
-            judgment = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=seed), review=answer.too_new)
+            judgment = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=seed), review=answer.mismatch)
         verdict = apply_exemption(judgment.verdict, answer)
         if verdict.outcome is Outcome.FAIL and judgment.is_suspect:
             verdict = Verdict(exercise, Outcome.UNKNOWN, self._why_suspect(judgment, seed), seed=seed)

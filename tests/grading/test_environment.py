@@ -155,5 +155,5 @@ def test_newer_syntax_is_noticed_in_any_cell_that_an_answer_needs(minor, source)
     for python in ("3.15.0", None, python_versions.GRADER):
         text = notebook("00", f"VALUE = 1\n{source}", answer=node("", "Echoer"), python=python)
         [work], _ = parsed(in_folder({"work.ipynb": text}))
-        assert bool(work.exercises[0].too_new) == (sys.version_info.minor < minor and python != python_versions.GRADER)
-        assert not work.exercises[1].too_new
+        assert bool(work.exercises[0].mismatch) == (sys.version_info.minor < minor and python != python_versions.GRADER)
+        assert not work.exercises[1].mismatch

@@ -55,7 +55,8 @@ class Assembled:
         takes: The names of the objects that the exercise asks for.
         checked_file: The Python file that holds the answer according to the notebook, until that file has been found.
         python: The version of Python that the notebook states, such as "3.13", or an empty string.
-        too_new: Why a cell that the answer may need seems to require a newer Python, or an empty string.
+        mismatch: Why the answer seems to need a newer Python or an earlier course, or an empty string. Unlike `review`,
+            it affects only the verdicts that are made from now on, so a stored mark stays final.
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
         is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
         has_other_tests: Whether the notebook's test cell differs from the question's, which runs instead.
@@ -78,7 +79,7 @@ class Assembled:
     takes: tuple[str, ...] = ()
     checked_file: str = ""
     python: str = ""
-    too_new: str = ""
+    mismatch: str = ""
     is_begun: bool = False
     is_written: bool = False
     has_other_tests: bool = False

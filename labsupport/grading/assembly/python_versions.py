@@ -57,7 +57,7 @@ def with_version(answer: Assembled, cells: Sequence[Cell], python: str) -> Assem
         defined = {name for names in DEFINED.findall(cell.source) for name in names}
         is_needed = not used.isdisjoint(defined | answer_files.imported_names(cell.source))
         if is_needed and _is_newer_syntax(line := _rejected_line(cell.source), python):
-            return dataclasses.replace(answer, too_new=_explained(line.strip(), python))
+            return dataclasses.replace(answer, mismatch=_explained(line.strip(), python))
     return answer
 
 
