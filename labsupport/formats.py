@@ -5,11 +5,17 @@ A reader opens every older format, and refuses a newer one instead of guessing a
 
 from __future__ import annotations
 
+import re
 from typing import NamedTuple
 
 from labsupport.errors import LearnerError
 
 VERSION = "2.0.0"  # pyproject.toml states the same version; a test compares them.
+
+
+def version_numbers(version: str) -> tuple[int, ...]:
+    """Convert a version of the course or a program, such as "3.10.8", to (3, 10, 8), which compares numerically."""
+    return tuple(int(part) for part in re.findall(r"\d+", version)[:3])
 
 
 class Format(NamedTuple):

@@ -5,14 +5,15 @@ The installer uses this module before any package is installed, so `packaging` i
 
 from __future__ import annotations
 
-import ast
 import contextlib
 import re
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from labsupport import locations
+from labsupport.environment import toml_reader
+from labsupport.errors import SetupError
 
 if TYPE_CHECKING:
     from importlib.metadata import Distribution
@@ -32,18 +33,17 @@ class Locked(NamedTuple):
 
 def dependencies() -> list[str]:
     """Return the requirements that every installation of the course has."""
-    return _lists_in_pyproject(r"^(dependencies = \[.*?^\])").get("dependencies", [])
+    return _project().get("dependencies", [])
 
 
 def extras() -> dict[str, list[str]]:
     """Return the requirements of each extra in pyproject.toml."""
-    return _lists_in_pyproject(r"^\[project\.optional-dependencies\]\n(.*?)(?=^\[|\Z)")
+    return _project().get("optional-dependencies", {})
 
 
 def python_minors() -> range:
     """Return the minor versions of Python 3 that the course supports."""
-    text = (locations.COURSE / "pyproject.toml").read_text("utf-8")
-    [(oldest, limit)] = re.findall(r'^requires-python = ">=3\.(\d+),<3\.(\d+)"', text, re.M)
+    [(oldest, limit)] = re.findall(r">=3\.(\d+),<3\.(\d+)", _project()["requires-python"])
     return range(int(oldest), int(limit))
 
 
@@ -53,16 +53,18 @@ def python_range() -> str:
     return f"3.{minors[0]} to 3.{minors[-1]}"
 
 
-def _lists_in_pyproject(pattern: str) -> dict[str, list[str]]:
-    """Parse the part of pyproject.toml that the first group of `pattern` matches.
-
-    Python 3.10 has no TOML parser, but a TOML table of lists of strings is also valid Python.
-    """
-    part = re.search(pattern, (locations.COURSE / "pyproject.toml").read_text("utf-8"), re.M | re.S)
-    lines = ast.parse(part[1]).body if part else []
-    return {
-        ast.unparse(line.targets[0]): ast.literal_eval(line.value) for line in lines if isinstance(line, ast.Assign)
-    }
+def _project() -> dict[str, Any]:
+    """Return the table ``[project]`` of pyproject.toml."""
+    path = locations.COURSE / "pyproject.toml"
+    try:
+        return toml_reader.loads(path.read_text("utf-8-sig"))["project"]
+    except (KeyError, ValueError) as error:
+        problem = "it has no table [project]" if isinstance(error, KeyError) else error
+        raise SetupError(
+            f"{path} cannot be read: {problem}",
+            cause="the file was edited, or a merge left conflict markers in it",
+            do="correct the file, or restore it from Git or from the course's download",
+        ) from None
 
 
 def read_lock(path: Path) -> list[Locked]:

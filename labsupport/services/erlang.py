@@ -17,7 +17,7 @@ from pathlib import Path
 
 from labsupport.environment import programs
 from labsupport.errors import ServiceError, SetupError
-from labsupport.services.install.pins import numbers
+from labsupport.formats import version_numbers
 from labsupport.services.lifecycle.node import environment
 
 RABBITMQ_HOMES = ("/usr/lib/rabbitmq/lib/rabbitmq_server-*", "/opt/homebrew/opt/rabbitmq", "/usr/local/opt/rabbitmq")
@@ -63,7 +63,7 @@ def find(path: str, rabbitmq: str = "") -> str:
     # script outside the Erlang installation.
     for pattern in (*map(glob.escape, roots), *ERLANG_HOMES):
         if found := glob.glob(f"{pattern}/erts-*/bin"):
-            return max(found, key=lambda directory: numbers(Path(directory).parent.name))
+            return max(found, key=lambda directory: version_numbers(Path(directory).parent.name))
     raise SetupError(
         "RabbitMQ is installed, but the Erlang runtime that it needs is not on PATH.",
         do="add the directory of `erl` to PATH, or reinstall the RabbitMQ package, which also installs Erlang",

@@ -27,10 +27,11 @@ from labsupport.environment import programs
 from labsupport.environment.program_cache import InstallError
 from labsupport.errors import LearnerError, ServiceError, SetupError
 from labsupport.files import locked, write_atomically
+from labsupport.formats import version_numbers
 from labsupport.processes import orphans, reaper, server_user, tool_launchers
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.install import tools as native_tools
-from labsupport.services.install.pins import Origin, Pin, numbers
+from labsupport.services.install.pins import Origin, Pin
 from labsupport.services.lifecycle.node import ServiceNode, environment
 from labsupport.services.lifecycle.operator_tool import ELSEWHERE, Invocation, ServiceWithTool, option, target_at
 from labsupport.services.lifecycle.records import ServerRecord
@@ -223,7 +224,7 @@ class PostgreSQL(ServiceWithTool):
         access_rules.write_text(f"host {databases_and_users} 127.0.0.1/32 scram-sha-256\n")
         access_rules.chmod(0o644)
         settings = {**SETTINGS, "port": str(port), "hba_file": str(access_rules)}
-        if numbers(self.program.version) >= (18,):
+        if version_numbers(self.program.version) >= (18,):
             settings["io_method"] = "sync"  # The default starts three more processes.
         argv = [str(self._bin / "postgres"), "-D", str(directory / "data"), *_options(settings)]
         server = _Server(self, directory, port, argv, LC_ALL="C")
@@ -234,7 +235,7 @@ class PostgreSQL(ServiceWithTool):
         """Initialize the data directory of `server`, with the course's user and database."""
         initdb = [str(self._bin / "initdb"), "-D", str(server.data), "--username=postgres", "--auth=reject"]
         initdb += ["--no-locale", "--encoding=UTF8", "--no-sync", "--wal-segsize=1"]
-        if numbers(self.program.version) >= (16,):  # Earlier versions of initdb accept no settings.
+        if version_numbers(self.program.version) >= (16,):  # Earlier versions of initdb accept no settings.
             initdb += _options({"dynamic_shared_memory_type": "mmap"})
         self._run_tool(server, initdb)
         statements = [

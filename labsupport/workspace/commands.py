@@ -9,9 +9,10 @@ from pathlib import Path
 
 from labsupport import formats, locations
 from labsupport.errors import LabError, LearnerError
+from labsupport.formats import version_numbers
 from labsupport.publish import conversion, edition
 from labsupport.workspace import carry_over, clone, contents, download, in_place
-from labsupport.workspace.folder import Folder, Record, opened, version_numbers
+from labsupport.workspace.folder import Folder, Record, opened
 from labsupport.workspace.repository import Repository, is_clone
 
 DOCKER_UPDATE_ZIP = "docker compose run --rm lab python3 -m labsupport update course.zip"

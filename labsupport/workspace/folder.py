@@ -13,7 +13,6 @@ import contextlib
 import dataclasses
 import functools
 import json
-import re
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath
@@ -247,11 +246,6 @@ class Folder:
     @functools.cached_property
     def _backup_directory(self) -> str:
         return backups.new_directory(self.path)
-
-
-def version_numbers(version: str) -> list[int]:
-    """Return the numbers in a version of the course, by which versions are ordered."""
-    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def with_label(name: str, label: str) -> str:

@@ -17,11 +17,12 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.errors import LearnerError
+from labsupport.formats import version_numbers
 from labsupport.lessons import catalogue
 from labsupport.publish import edition, lineage, versions
 from labsupport.workspace import carry_over
 from labsupport.workspace.download import VERSION_FILE, Download
-from labsupport.workspace.folder import Folder, version_numbers
+from labsupport.workspace.folder import Folder
 from labsupport.workspace.history import LESSON
 from labsupport.workspace.repository import is_clone
 

@@ -177,7 +177,7 @@ class Course:
     def declare(self, text: str) -> None:
         """Write a pyproject.toml with the real course's versions of Python, followed by `text`."""
         [pythons] = re.findall(r"^requires-python.*\n", (ROOT / "pyproject.toml").read_text("utf-8"), re.M)
-        (self.root / "pyproject.toml").write_text(pythons + text, "utf-8")
+        (self.root / "pyproject.toml").write_text("[project]\n" + pythons + text, "utf-8")
 
     def require(self, *lines: str) -> None:
         self.lock.write_text("".join(f"{line}\n" for line in lines), "utf-8")

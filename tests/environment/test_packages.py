@@ -30,8 +30,9 @@ from packaging.requirements import Requirement
 
 from labsupport.checks import run as checks
 from labsupport.checks.answer import Answer
-from labsupport.environment import interpreter, kernel_startup, packages, pip_settings, requirements
+from labsupport.environment import interpreter, kernel_startup, packages, pip_settings, requirements, toml_reader
 from labsupport.environment.failures import failure
+from labsupport.errors import SetupError
 from labsupport.lessons import catalogue
 from tests.dependencies import brought_by
 from tests.environment.conftest import wheel
@@ -600,6 +601,16 @@ def test_extras_are_read_as_a_toml_parser_reads_them():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     assert packages.extras() == project["optional-dependencies"]
     assert requirements.dependencies() == project["dependencies"]
+
+
+@pytest.mark.parametrize("loads", [toml_reader.loads, toml_reader.loads_without_tomllib])
+@pytest.mark.parametrize("text", ["", '[project]\n<<<<<<< HEAD\nversion = "1"\n=======\nversion = "2"\n>>>>>>> new\n'])
+def test_a_damaged_pyproject_is_reported(loads, text, tmp_path, monkeypatch):
+    (tmp_path / "pyproject.toml").write_text(text)
+    monkeypatch.setattr(requirements.locations, "COURSE", tmp_path)
+    monkeypatch.setattr(toml_reader, "loads", loads)
+    with pytest.raises(SetupError, match=r"pyproject\.toml cannot be read"):
+        requirements.dependencies()
 
 
 def test_the_locks_satisfy_every_range_of_pyproject():

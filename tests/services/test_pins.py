@@ -17,6 +17,7 @@ import yaml
 from labsupport import environment, services
 from labsupport.environment import programs, requirements
 from labsupport.errors import SetupError
+from labsupport.formats import version_numbers
 from labsupport.services import RabbitMQ, erlang, thrift
 from labsupport.services.install import pins
 from labsupport.services.lifecycle import external
@@ -170,7 +171,7 @@ def test_the_installed_version_is_the_pinned_one(system):
 
 
 def test_versions_compare_as_numbers():
-    assert pins.numbers("3.10.8") > pins.numbers("3.9.27") > pins.numbers("3.9") > pins.numbers("")
+    assert version_numbers("3.10.8") > version_numbers("3.9.27") > version_numbers("3.9") > version_numbers("")
 
 
 def test_every_pinned_wheel_has_the_version_of_the_lock():
@@ -234,7 +235,7 @@ def test_compose_uses_the_pinned_images(compose):
     assert {name: compose[name]["image"] for name in CONTAINED} == {system: PINS[system].image for system in CONTAINED}
     for system in CONTAINED:
         pin = PINS[system]
-        is_newer = pins.numbers(pin.image.rpartition(":")[2]) > pins.numbers(pin.version)
+        is_newer = version_numbers(pin.image.rpartition(":")[2]) > version_numbers(pin.version)
         assert pin.version in pin.image or (pin.cached_from and is_newer)
 
 
@@ -284,7 +285,7 @@ def test_versions_with_known_problems_are_rejected(system, refused, accepted):
 
 def test_compose_uses_maintained_releases(compose):
     for name, oldest in {"etcd": (3, 6), "rabbitmq": (4, 3), "grading-broker": (4, 3)}.items():
-        assert pins.numbers(compose[name]["image"].rpartition(":")[2]) >= oldest
+        assert version_numbers(compose[name]["image"].rpartition(":")[2]) >= oldest
 
 
 @pytest.mark.parametrize("prefix", ["opt/homebrew", "usr/local"])

@@ -11,9 +11,9 @@ import pytest
 
 from labsupport import RabbitMQ
 from labsupport.errors import ServiceError
+from labsupport.formats import version_numbers
 from labsupport.services import erlang
 from labsupport.services import rabbitmq as rabbitmq_module
-from labsupport.services.install.pins import numbers
 from tests.services.owners import processes_of
 from tests.waiting import until
 
@@ -294,11 +294,11 @@ def test_an_isolated_leader_is_replaced_and_rejoins():
         assert service.leader() is first
         until(lambda: service.vitals()[first.name].era == "leads 1 of 1 quorum queues", errors=(KeyError,))
         service.partition([[first]])
-        if numbers(service.program.version) < (4, 2):  # Khepri, the default since 4.2, ignores pause_minority.
+        if version_numbers(service.program.version) < (4, 2):  # Khepri, the default since 4.2, ignores pause_minority.
             until(lambda: not accepts_clients(first))
         until(lambda: service.leader("parted", timeout_s=60) is not first)
         assert accepts_clients(service.leader("parted", timeout_s=60))
-        if numbers(service.program.version) >= (4, 2):
+        if version_numbers(service.program.version) >= (4, 2):
             socket.create_connection(("127.0.0.1", first.port)).close()  # The isolated node is still listening.
         service.heal()
         until(lambda: accepts_clients(first))

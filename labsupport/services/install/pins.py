@@ -31,6 +31,7 @@ from labsupport import environment, locations
 from labsupport.environment import frozen, installing, optional_download, packages, program_cache, programs
 from labsupport.environment.program_cache import InstallError, Source, or_mirror
 from labsupport.errors import SetupError
+from labsupport.formats import version_numbers
 from labsupport.processes import private_network
 
 VERSION_TIMEOUT_S = 60
@@ -161,10 +162,10 @@ class Pin(programs.SystemPackage):
 
     def objection(self, version: str) -> str:
         """Return the reason why the course refuses `version` of the program, or "" if that version is accepted."""
-        if numbers(version) < numbers(self.minimum):
+        if version_numbers(version) < version_numbers(self.minimum):
             return f"is version {version or 'unknown'}, but the course needs {self.minimum} or newer"
         for defect in self.defects:
-            if numbers(defect.first) <= numbers(version) <= numbers(defect.last):
+            if version_numbers(defect.first) <= version_numbers(version) <= version_numbers(defect.last):
                 return f"is version {version}, which {defect.problem}"
         return ""
 
@@ -254,7 +255,7 @@ class Pin(programs.SystemPackage):
     def _better_than(self, found: FoundProgram | None) -> list[Source]:
         """Return the sources that may have a better program than `found`, or an accepted one if that is None."""
         if found and not self.objection(found.version):
-            is_outdated = numbers(found.version) < numbers(self.recommended)
+            is_outdated = version_numbers(found.version) < version_numbers(self.recommended)
             return [source for source in self.sources() if source.is_locked] if is_outdated else []
         return self.sources()
 
@@ -345,7 +346,7 @@ _add = functools.cache(environment.add)
 def _preferred(pin: Pin) -> FoundProgram | None:
     """Return an installation of the program that has a recommended version or is in the cache."""
     for found in _on_path(pin):
-        if not pin.objection(found.version) and numbers(found.version) >= numbers(pin.recommended):
+        if not pin.objection(found.version) and version_numbers(found.version) >= version_numbers(pin.recommended):
             return found
     for source in pin.sources():
         if version := source.installed_version():
@@ -379,7 +380,7 @@ def _from_wheel(pin: Pin) -> FoundProgram | None:
     path = in_wheel(pin) if pin.wheel else None
     if path is None:
         return None
-    return FoundProgram(path, ".".join(map(str, numbers(pin.wheel.partition("==")[2]))), f"wheel {pin.wheel}")
+    return FoundProgram(path, ".".join(map(str, version_numbers(pin.wheel.partition("==")[2]))), f"wheel {pin.wheel}")
 
 
 def _not_installed(pin: Pin, failures: list[str] | None = None) -> SetupError:
@@ -449,8 +450,3 @@ def in_wheel(pin: Pin) -> str | None:
                     _wheel_paths[pin.wheel] = path
                     break
     return _wheel_paths.get(pin.wheel)
-
-
-def numbers(version: str) -> tuple[int, ...]:
-    """Convert a version such as "3.10.8" to (3, 10, 8), so that versions compare numerically."""
-    return tuple(int(part) for part in re.findall(r"\d+", version)[:3])
