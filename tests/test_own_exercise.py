@@ -20,6 +20,7 @@ from labsupport.environment import ROOT
 from labsupport.lessons import catalogue
 from labsupport.publish.edition import write as write_edition
 from labsupport.view.cards import VERDICT_MIME
+from tests.consent import consenting
 from tests.grading.review.serving import request, served
 from tests.workspace.clones import commit, git
 from tests.workspace.editions import sources
@@ -34,7 +35,7 @@ NOTEBOOK = "50_tokens.ipynb"
 
 def labsupport(*words, cwd=ROOT):
     return subprocess.run(
-        [sys.executable, "-m", "labsupport", *map(str, words)], cwd=cwd, capture_output=True, text=True
+        [sys.executable, "-m", "labsupport", *consenting(words)], cwd=cwd, capture_output=True, text=True
     )
 
 

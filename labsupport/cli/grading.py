@@ -148,7 +148,7 @@ def _add_run_options(parser: argparse.ArgumentParser) -> None:
     add("--seed", type=int, metavar="N", help=words)
     words = "the time limit of one check, in seconds (default: 300)"
     add("--timeout", type=_seconds, dest="timeout_s", metavar="S", help=words)
-    words = "do not ask for confirmation where submitted code cannot be isolated"
+    words = "run submitted code even if this machine has no sandbox (default: ask, or stop if there is no terminal)"
     add("--allow-unsandboxed", action="store_true", help=words)
     add_extra_option(group)
     add("--json", action="store_true", help="print the result as JSON")

@@ -22,7 +22,7 @@ from typing import NamedTuple
 from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.grading import collect, migration, records, review_advice
+from labsupport.grading import collect, migration, ownership, records, review_advice
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
@@ -50,6 +50,10 @@ from labsupport.questions.question import BY_HAND
 from labsupport.view.cards import Table
 
 MAX_PRINTED_CHANGES = 50
+
+
+class NoConsent(LearnerError):
+    """Submitted code would have to run without a sandbox, and the instructor has not agreed to that."""
 
 
 class Course(NamedTuple):
@@ -111,6 +115,19 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
         filed = term.read(files, places)
         once_more = _named(options.once_more, filed.owners)
         verdicts = Verdicts(course.pristine, journal, _seed(journal, options.seed), course.fingerprint)
+        judge = Judge(verdicts, timeout_s=term.policy.timeout, cell_s=options.cell_s, is_remote=remote is not None)
+        regraded = term.in_focus if options.regrade else ()
+        selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more, regraded), term.in_focus)
+        again = {one.digest for one in selected if one.owner in once_more}
+        assignments = {one.name for one, _ in filed.folders}
+        ownership.claim_exports(out, assignments.difference(term.ledger.names, term.ledger.rules))
+        if options.needs_consent and (judge.outstanding(others) or judge.outstanding(selected, again, options.regrade)):
+            raise NoConsent(
+                "Nothing was graded, and no submitted code was run, because this machine has no sandbox.",
+                do="enable the sandbox as the warning describes, or pass --allow-unsandboxed to grade without it",
+            )
+        if verdicts.seed != journal.get(SEED, int):
+            journal.put(SEED, verdicts.seed)
         with disk_errors_explained("writing the term's record", out):
             term.commit()
         if remote:
@@ -119,10 +136,6 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
             # This machine's missing protections do not matter: submitted code runs only on remote workers, which always
             # have a sandbox.
             course = course._replace(weaknesses=())
-        judge = Judge(verdicts, timeout_s=term.policy.timeout, cell_s=options.cell_s, is_remote=remote is not None)
-        regraded = term.in_focus if options.regrade else ()
-        selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more, regraded), term.in_focus)
-        again = {one.digest for one in selected if one.owner in once_more}
         if others:
             judge.judge(others, pool, progress)
         judge.judge(selected, pool, progress, again=again, replace_outdated=options.regrade)
@@ -160,15 +173,12 @@ def _split(
 
 
 def _seed(journal: Journal, chosen: int | None) -> int:
-    """Return the seed for this grading run, and record it in the journal.
+    """Return the seed for this grading run.
 
     The seed is `chosen` if that is given, or else the seed of the previous grading run, or else a random one.
     """
     previous = journal.get(SEED, int)
-    seed = next(seed for seed in (chosen, previous, SECRET_SEEDS + secrets.randbelow(SECRET_SEEDS)) if seed is not None)
-    if seed != previous:
-        journal.put(SEED, seed)
-    return seed
+    return next(seed for seed in (chosen, previous, SECRET_SEEDS + secrets.randbelow(SECRET_SEEDS)) if seed is not None)
 
 
 def _remote_pool(
@@ -203,10 +213,10 @@ def main(arguments: argparse.Namespace) -> int:
     if not options.broker:
         if options.results or options.tls_ca:
             print("Warning: --results and --tls-ca have no effect without --broker.", file=sys.stderr)
-        _confirm_missing_protections(allowed=getattr(arguments, "allow_unsandboxed", False))
+        if not _report_sandbox() and not getattr(arguments, "allow_unsandboxed", False):
+            options = dataclasses.replace(options, needs_consent=True)
     print("Press Ctrl-C to stop. Running the same command again resumes the grading.", file=sys.stderr)
-    with _progress_display() as progress:
-        found = grade(arguments.places, arguments.out, options, progress)
+    found = _grade_with_consent(arguments.places, arguments.out, options)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")  # The terminal's encoding may lack the letters of a name.
     if arguments.json:
@@ -237,27 +247,32 @@ def _progress_display() -> Iterator[Callable[[int, int], None]]:
         yield lambda done, total: bar.update(task, completed=done, total=total, visible=total > 0)
 
 
-def _confirm_missing_protections(allowed: bool) -> None:
-    """Warn before any submitted code runs without a sandbox. On a terminal, ask whether to continue.
-
-    Raises:
-        LearnerError: The instructor declined.
-    """
+def _report_sandbox() -> bool:
+    """Print the protections that this machine lacks, and return whether it has a sandbox of either kind."""
     weaknesses = sandbox.weaknesses()
     for warning in users.root_warnings(isolated=not weaknesses):
         print(f"Warning: {warning}", file=sys.stderr)
     if weaknesses and confinement.usable_abi():
         print("Sandbox:", *weaknesses, file=sys.stderr)
-        return
+        return True
     for weakness in weaknesses:
         print(f"Warning: {weakness}", file=sys.stderr)
-    if weaknesses and not allowed and sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty():
-        print("Run the submitted code without these protections? [y/N] ", end="", file=sys.stderr, flush=True)
+    return not weaknesses
+
+
+def _grade_with_consent(places: Sequence[str], out: Path, options: Options) -> Results:
+    """Grade with a progress bar. If that needs the instructor's consent, ask on the terminal, and start again."""
+    try:
+        with _progress_display() as progress:
+            return grade(places, out, options, progress)
+    except NoConsent:
+        if sys.stdin is None or not sys.stdin.isatty() or not sys.stderr.isatty():
+            raise
+        print("Run the submitted code without a sandbox? [y/N] ", end="", file=sys.stderr, flush=True)
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
-            raise LearnerError(
-                "Nothing was graded, and no submitted code was run.",
-                do="enable the sandbox as the warning describes, or pass --allow-unsandboxed to grade without it",
-            )
+            raise
+    with _progress_display() as progress:
+        return grade(places, out, dataclasses.replace(options, needs_consent=False), progress)
 
 
 def _show(found: Results, out: Path) -> None:

@@ -18,6 +18,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
+from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.collect import Notebook
 from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
 from labsupport.grading.journal import verdict_key
@@ -64,16 +65,10 @@ class Judge:
             replace_outdated: Whether to judge answers again if their verdicts come from another version of the course.
         """
         pending = {}
-        answers = {}
-        for notebook, answer in self.verdicts.answers(notebooks):
-            stored = self.verdicts.stored(notebook, answer.exercise)
-            is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
-            is_needed = stored is None or is_outdated or stored.is_provisional or notebook.digest in again
-            if is_needed and not answer.missing:
-                job = Job(notebook.digest, answer.exercise)
-                attempts = [Code(other.parts, other.files, answer.python) for other in answer.alternatives]
-                pending[job] = [Code(answer.parts, answer.files, answer.python), *attempts]
-                answers[job] = answer
+        answers = self.outstanding(notebooks, again, replace_outdated)
+        for job, answer in answers.items():
+            attempts = [Code(other.parts, other.files, answer.python) for other in answer.alternatives]
+            pending[job] = [Code(answer.parts, answer.files, answer.python), *attempts]
         progress(0, len(pending))
         # A local failure enters the journal only with the reference solution's outcome. After an interruption, it could
         # otherwise be confirmed on another machine, or on one that has been repaired since.
@@ -90,6 +85,19 @@ class Judge:
                 self._store(job, judgment)
             progress(done, len(pending))
         self._confirm_locally(unconfirmed, pool)
+
+    def outstanding(
+        self, notebooks: Sequence[Notebook], again: Collection[str] = (), replace_outdated: bool = False
+    ) -> dict[Job, Assembled]:
+        """Return the answers that `judge` would run with these arguments."""
+        answers = {}
+        for notebook, answer in self.verdicts.answers(notebooks):
+            stored = self.verdicts.stored(notebook, answer.exercise)
+            is_outdated = replace_outdated and stored is not None and stored.course != self.verdicts.course
+            is_needed = stored is None or is_outdated or stored.is_provisional or notebook.digest in again
+            if is_needed and not answer.missing:
+                answers[Job(notebook.digest, answer.exercise)] = answer
+        return answers
 
     def _confirm_locally(self, failures: Mapping[Job, Judgment], pool: Runner) -> None:
         """Judge the reference solution of each failed exercise once, and record the failures with its outcome."""

@@ -28,7 +28,7 @@ from typing import Any
 from labsupport import formats
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import journal
+from labsupport.grading import journal, ownership
 from labsupport.grading.intake import instructor
 from labsupport.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
@@ -66,14 +66,7 @@ def opened(folder: Path) -> Iterator[journal.Journal]:
 def prepared(folder: Path) -> journal.Journal:
     """Migrate a results folder that the caller has locked, and return its journal."""
     found = _format_of(folder)
-    for name in (pages.FOLDER, "record/downloads"):
-        # The grader deletes files in these folders, so they must not hold the instructor's own.
-        is_ours = (folder / journal.FILE_NAME).exists() or (folder / "record/ledger.json").exists()
-        if (folder / name).exists() and not is_ours:
-            raise LearnerError(
-                f"{folder} already contains a folder named {name} that the grader did not create.",
-                do="choose another folder for the results",
-            )
+    ownership.claim_folder(folder)
     if found < formats.RESULTS.current:
         with disk_errors_explained("migrating the results folder", folder):
             _migrate(folder, found)

@@ -26,6 +26,7 @@ class Options:
         changes: A table to read instead of the results folder's changes.csv.
         regrade: Whether to judge answers again if their verdicts come from another version of the course.
         broker, results, tls_ca: The servers for grading on other machines. See `remote.addresses`.
+        needs_consent: Whether to stop before anything is stored if submitted code would run on this machine.
     """
 
     jobs: int = 0
@@ -53,6 +54,7 @@ class Options:
     reconfirm: Sequence[str] = ()
     remove: Sequence[str] = ()
     replace: bool = False
+    needs_consent: bool = False
 
     def exercises(self, lessons: Mapping[str, Lesson], policy: Policy) -> set[str]:
         """Return the exercises that ``--lesson`` and ``--only`` select. Without those options, the set is empty."""

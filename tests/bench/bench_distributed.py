@@ -129,6 +129,7 @@ def write_class(folder: pathlib.Path, size: int) -> None:
 def start_grader(folder: pathlib.Path, name: str, flags: Sequence[object]) -> Command:
     private = folder / "private"
     arguments = ["grade", private / "submissions", "--out", private / name, "--seed", SEED, *flags]
+    arguments.append("--allow-unsandboxed")
     return Command(arguments, folder / f"{name}.log")
 
 

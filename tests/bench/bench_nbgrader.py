@@ -192,7 +192,7 @@ def _timed(folder: Path, status: int) -> tuple[Graded, Graded]:
     """Grade the submitted files with labsupport, which exits with `status`, and then with nbgrader."""
     options = ("--out", folder / "results", "--extra", folder / "ours", "--json")
     started = time.monotonic()
-    report = _labsupport("grade", folder / "submitted", *options, status=status)
+    report = _labsupport("grade", folder / "submitted", *options, "--allow-unsandboxed", status=status)
     between = time.monotonic()
     their_marks = autograde(folder / "theirs", ASSIGNMENT)
     ended = time.monotonic()

@@ -80,5 +80,6 @@ def test_grade_lists_a_borrowed_answer_that_passes(tmp_path):
     folder.mkdir(parents=True)
     (folder / "10_raft.ipynb").write_text(json.dumps(notebook))
     command = [sys.executable, "-m", "labsupport", "grade", "class", "--out", "out", "--only", "10.1"]
+    command.append("--allow-unsandboxed")
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 1 and "uses Raft from the course's own Raft" in " ".join(done.stdout.split())

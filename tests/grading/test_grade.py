@@ -223,7 +223,7 @@ def test_a_folder_without_submissions_is_an_error(tmp_path):
 
 def test_an_existing_folder_named_learners_is_not_overwritten(tmp_path):
     hand_in(tmp_path / "learners", {"ann": RIGHT})
-    with pytest.raises(LearnerError, match="a folder named learners that the grader did not create"):
+    with pytest.raises(LearnerError, match="would replace learners in"):
         graded([tmp_path / "learners"], tmp_path)
     assert len(list((tmp_path / "learners").iterdir())) == 1
 

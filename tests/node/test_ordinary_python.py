@@ -226,6 +226,7 @@ def test_grade_passes_a_refactored_project_and_lists_an_uncopyable_one_for_revie
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text)
     command = ["grade", tmp_path / "class", "--out", tmp_path / "out", "--seed", "1", "--only", "17.1", "--json"]
+    command.append("--allow-unsandboxed")
     done = subprocess.run([sys.executable, "-m", "labsupport", *command], capture_output=True, text=True)
     ann, bob = (learner["lessons"][0] for learner in json.loads(done.stdout)["learners"])
     assert ann["points"] == ann["of"] > 0

@@ -120,7 +120,7 @@ def solve(page, course):
 
 def grade_and_review(docker, course, new_page):
     [review] = [line for line in code_lines(DOCS / "install.md") if " review " in line]
-    assert review in docker.run(course, f"{RUN} grade submissions --out results")
+    assert review in docker.run(course, f"{RUN} grade submissions --out results --allow-unsandboxed")
     with (course / "lessons/results/grades.csv").open(encoding="utf-8-sig") as file:
         assert [(row["learner"], row["T.1"]) for row in csv.DictReader(file)] == [(NAME, "1")]
     with docker.serving(course, review) as address:

@@ -26,7 +26,8 @@ from tests.packaging.test_installed import uv
 # These are the arguments with which each command runs in lessons/. They use every option that takes a path.
 RUNS = {
     "grade": [
-        "download.zip inbox loose.py --out marks --class list.csv --changes edits.csv --extra ../../ours --only 00.1",
+        "download.zip inbox loose.py --out marks --class list.csv --changes edits.csv --extra ../../ours --only 00.1"
+        " --allow-unsandboxed",
     ],
     "release": ["--for-learners solved --lessons 00,60 --solutions 00 60 --extra ../../ours"],
     "problems": ["--out exam --families paxos,faulty-rpc"],

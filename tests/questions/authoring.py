@@ -8,6 +8,7 @@ import sys
 import nbformat
 
 from labsupport.environment import ROOT
+from tests.consent import consenting
 
 PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8").partition("\n## Full checks\n")[0]
 MAJORITY, MAJORITY_TESTS, REDIS, ACQUIRE, ACQUIRE_TESTS = re.findall(r"```python\n(.*?)\n```", PAGE, re.S)
@@ -48,7 +49,7 @@ def answered(path, answers):
 
 
 def labsupport(*words, cwd=ROOT, status=0):
-    command = [sys.executable, "-m", "labsupport", *map(str, words)]
+    command = [sys.executable, "-m", "labsupport", *consenting(words)]
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
     assert done.returncode == status, done.stdout + done.stderr
     return done.stderr if status == 2 else done.stdout

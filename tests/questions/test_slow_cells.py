@@ -77,7 +77,7 @@ def test_grade_plans_each_question_once_for_all_its_processes(tmp_path):
             tmp_path / f"class/l{number}" / NAME,
             answered(tmp_path / "own/lessons" / NAME, {"60.1": f"q = {number + 2}"}),
         )
-    options = ["--out", tmp_path / "out", "--extra", tmp_path / "own", "--jobs", 3, "--json"]
+    options = ["--out", tmp_path / "out", "--extra", tmp_path / "own", "--jobs", 3, "--json", "--allow-unsandboxed"]
     done = run(ROOT, "-c", GRADE, WORKER, str(log), "grade", *map(str, [tmp_path / "class", *options]))
     assert [one["lessons"][0]["points"] for one in json.loads(done.stdout)["learners"]] == [2] * 6, done.stderr
     assert counts(log) == {"plan": 3}

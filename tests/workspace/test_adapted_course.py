@@ -16,6 +16,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.publish import conversion
 from tests import given
+from tests.consent import consenting
 from tests.publish.editing import cells_of, change, delete, text_cell
 from tests.workspace.editions import sources
 
@@ -24,7 +25,8 @@ SECRET = "OnlyForInstructors"
 
 
 def run(folder, *words, status=0, module="labsupport"):
-    done = subprocess.run([sys.executable, "-m", module, *map(str, words)], cwd=folder, capture_output=True, text=True)
+    command = [sys.executable, "-m", module, *consenting(words)]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
     assert done.returncode == status, done.stdout + done.stderr
     return done.stderr if status else done.stdout
 

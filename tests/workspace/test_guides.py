@@ -92,13 +92,13 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
     solved = (ROOT / "solutions" / FIRST).read_bytes()
     download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
     write(course, {"week1.zip": download, "class.csv": WORKSHEET, f"Jane Doe/{FIRST}": solved})
-    run(grade, course)
+    run([*grade, "--allow-unsandboxed"], course)
     with subprocess.Popen(with_our_python(review), cwd=course, stdout=subprocess.PIPE, text=True) as server:
         try:
             assert any(line.startswith("Open http://127.0.0.1:") for line in server.stdout)
         finally:
             server.terminate()
-    run(grade_late, course)
+    run([*grade_late, "--allow-unsandboxed"], course)
 
     rows = csv.DictReader((course / "results/moodle_week-01.csv").read_text("utf-8-sig").splitlines())
     # Jane's file is late by two started days, at 10% each.

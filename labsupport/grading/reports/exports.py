@@ -45,7 +45,7 @@ def write(
             stamps.refresh(folder / name, own.learners, functools.partial(feedback.write, own, lesson, folder / name))
             listed.append(Export(name, f"Upload to the assignment to return the learners' pages. Files: {count}."))
     # A file from an earlier run could hold a mark that is no longer final.
-    earlier = {file for name in names for file in (f"canvas_{name}.csv", f"moodle_{name}.csv", f"feedback_{name}.zip")}
+    earlier = {file for name in names for file in names_for(name)}
     written = {name for plan in plans for name in plan.tables} | {export.name for export in listed}
     for name in {canvas.COMBINED, canvas.TOTALS, *earlier} - written:
         (folder / name).unlink(missing_ok=True)
@@ -55,6 +55,11 @@ def write(
         unresolved=(*results.unresolved, *(line for plan in plans for line in plan.unresolved)),
         exports=tuple(listed),
     )
+
+
+def names_for(assignment: str) -> list[str]:
+    """Return the name of every file that an export of this assignment can replace or delete."""
+    return [f"canvas_{assignment}.csv", f"moodle_{assignment}.csv", f"feedback_{assignment}.zip"]
 
 
 def _by_recipient(results: Results, lesson: Lesson) -> Results:

@@ -51,7 +51,7 @@ def test_the_notebook_the_workflow_and_the_grader_agree_on_a_workshop(newcomer):
     for path in tour_of("6d70f25b"):
         (submissions / f"released_{path.name}").write_bytes(path.read_bytes())
 
-    assert "All submissions were graded." in newcomer.run(*grade)
+    assert "All submissions were graded." in newcomer.run(*grade, "--allow-unsandboxed")
     with (newcomer.course / "results/grades.csv").open(encoding="utf-8-sig") as file:
         solved = {row["learner"]: [task for task in TOUR_TASKS if row[task] == "1"] for row in csv.DictReader(file)}
     assert solved.pop("released") == TOUR_TASKS

@@ -1,0 +1,88 @@
+"""The grader replaces no file that it did not write, and closes a new results folder to other users."""
+
+from __future__ import annotations
+
+import pathlib
+import stat
+
+import pytest
+
+from labsupport.errors import LearnerError
+from labsupport.grading import migration
+from tests.grading import downloads
+
+CLASS_LIST = 'Student,ID,SIS User ID,SIS Login ID,Section,Lesson 00 (77)\n"Doe, Ann",47,,ann,A,\n'
+
+
+def grade_into(folder):
+    return downloads.run(folder, {f"doeann_47_1_{downloads.FIRST}": downloads.RIGHT}, listed=CLASS_LIST)
+
+
+def write(path, text="mine"):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    return path
+
+
+def mode_of(path):
+    return stat.S_IMODE(path.stat().st_mode)
+
+
+def test_a_file_with_the_name_of_any_output_survives_repeated_runs(tmp_path):
+    out = grade_into(tmp_path / "first").out
+    written = {str(path.relative_to(out)) for path in out.rglob("*") if path.is_file()}
+    # The instructor may write the first three, and the others are the record itself.
+    inputs = ("term.toml", "changes.csv", ".gitignore", "journal.jsonl", "record/")
+    outputs = {name for name in written if not name.startswith(inputs)}
+    assert {"grades.csv", "index.html", "canvas_00.csv"} <= outputs
+    deleted = {"canvas.csv", "canvas_term.csv", "moodle_00.csv", "feedback_00.zip", "gradescope/settings.json"}
+    for number, name in enumerate(sorted(outputs | deleted)):
+        folder = tmp_path / str(number)
+        mine = write(folder / "out" / name)
+        for _ in range(2):
+            with pytest.raises(LearnerError, match="the grader did not create"):
+                grade_into(folder)
+        assert mine.read_text() == "mine"
+    mine.unlink()
+    assert grade_into(folder).status == 0
+
+
+def test_other_files_stay_and_a_second_run_adds_none(tmp_path):
+    names = ("notes.txt", "canvas_export.csv", "moodle_worksheet.csv", "gradescope/autograder.zip")
+    own = [write(tmp_path / "out" / name) for name in names]
+    write(tmp_path / "out/term.toml", "partial = true\n")
+    out = grade_into(tmp_path).out
+    before = sorted(out.rglob("*"))
+    assert grade_into(tmp_path).status == 0
+    assert sorted(out.rglob("*")) == before
+    assert {path.read_text() for path in own} == {"mine"}
+
+
+def test_a_later_assignment_does_not_replace_a_file_either(tmp_path):
+    out = grade_into(tmp_path).out
+    mine = write(out / "canvas_exam.csv")
+    with (out / "term.toml").open("a") as policy:
+        policy.write('\n[assignments.exam]\npoints = 10\nmarks = "exam.csv"\n')
+    with pytest.raises(LearnerError, match="would replace canvas_exam"):
+        grade_into(tmp_path)
+    assert mine.read_text() == "mine"
+
+
+@pytest.mark.parametrize(("before", "after"), [(0o755, 0o750), (0o2775, 0o2770), (0o700, 0o700), (0o1777, 0o1777)])
+def test_the_first_run_removes_only_the_permissions_of_others(tmp_path, before, after):
+    tmp_path.chmod(before)
+    with migration.opened(tmp_path):
+        assert mode_of(tmp_path) == after
+    tmp_path.chmod(0o755)
+    with migration.opened(tmp_path):
+        assert mode_of(tmp_path) & 0o777 == 0o755
+
+
+def test_a_refused_chmod_is_no_error(tmp_path, monkeypatch):
+    def refuse(*_):
+        raise PermissionError
+
+    tmp_path.chmod(0o755)
+    monkeypatch.setattr(pathlib.Path, "chmod", refuse)
+    with migration.opened(tmp_path):
+        assert mode_of(tmp_path) == 0o755
