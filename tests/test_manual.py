@@ -111,9 +111,8 @@ def test_the_pages_that_released_lessons_name_keep_their_names():
 
 def test_only_the_page_on_upgrading_names_an_earlier_release():
     upgrading = DOCS / "upgrading.md"
-    *earlier, present = re.findall(r"^\| (Preview \d|\d+\.\d+\.\d+) \|", upgrading.read_text("utf-8"), re.M)
-    assert present == formats.VERSION
-    names = re.compile(rf"(?<![\d.])(?:{'|'.join(map(re.escape, earlier))})(?!\.?\d)|\b[Rr]elease\s\d")
+    assert re.findall(r"^## (.+)", upgrading.read_text("utf-8"), re.M)[0] == formats.VERSION
+    names = re.compile(r"(?<![\d.])1\.\d\.0(?!\.?\d)|\b(?:[Rr]elease|Preview)\s\d")
     assert [page for page in [*PAGES, *DOCS.glob("api/*.md")] if names.search(page.read_text("utf-8"))] == [upgrading]
 
 

@@ -18,7 +18,7 @@ To add a release:
 6. If a stored format changed, raise its number in labsupport/formats.py, and add a file written in the new format. A
    results folder goes into the archive, and tests/grading/test_formats.py lists it. test_progress_record.py lists
    progress files.
-7. Add the release to docs/upgrading.md#releases-and-formats, and run ``python3 -m labsupport test tests/releases``.
+7. Add its upgrade steps to docs/upgrading.md, and run ``python3 -m labsupport test tests/releases``.
 """
 
 from __future__ import annotations
