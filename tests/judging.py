@@ -117,10 +117,17 @@ def answer_in(notebook: bytes, exercise: Exercise) -> Answer:
     return Answer(exercise.takes, "pickle", b"", prepare=define)
 
 
+def fails_at_import(verdict: Verdict) -> bool:
+    """Return whether an answer raised an exception while it was being imported, or in an import of its own."""
+    return any(re.search(r", in <module>|\b(ImportError|ModuleNotFoundError): ", line) for line in verdict.evidence)
+
+
 def is_right(verdict: Verdict, wrong: str | None) -> bool:
     """Return whether a verdict is correct for an answer for which `misconception` returns `wrong`."""
     if wrong is None:
         return verdict.outcome is Outcome.PASS
+    if fails_at_import(verdict):  # The answer is out of date, and the check has not seen its mistake.
+        return False
     is_explained = bool(verdict.summary and verdict.evidence)
     return is_explained and (verdict.outcome, verdict.misconception) == (Outcome.FAIL, wrong)
 

@@ -1,30 +1,30 @@
 """The code that several wrong answers to 10.1 share. Each adds its own mistake with `edited_answer`."""
 
-from labsupport.lessons.l10_raft.raft import Vote, WithoutElections
+from labsupport.lessons.l10_raft.raft import RequestVoteResponse, WithoutElections
 
 
 class Elections(WithoutElections):
-    def see_term(self, term, ctx):
-        if term > self.term:
+    def observe_term(self, term, ctx):
+        if term > self.current_term:
             self.role = "follower"
-            self.change_term(term, None, ctx)
+            self.set_term_and_vote(term, None, ctx)
 
-    def campaign(self, ctx):
+    def start_election(self, ctx):
         self.role, self.votes = "candidate", {ctx.me}
-        self.change_term(self.term + 1, ctx.me, ctx)
-        self.ask_for_votes(ctx)
+        self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)
+        self.send_vote_requests(ctx)
 
     def on_request_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        granted = message.term == self.term and self.vote in (None, sender) and self.may_lead(message)
+        self.observe_term(message.term, ctx)
+        granted = message.term == self.current_term and self.voted_for in (None, sender) and self.is_up_to_date(message)
         if granted:
-            self.change_term(self.term, sender, ctx)
-            self.await_leader(ctx)
-        ctx.send(sender, Vote(self.term, granted))
+            self.set_term_and_vote(self.current_term, sender, ctx)
+            self.reset_election_timer(ctx)
+        ctx.send(sender, RequestVoteResponse(self.current_term, granted))
 
-    def on_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        if message.granted and message.term == self.term and self.role == "candidate":
+    def on_request_vote_response(self, message, sender, ctx):
+        self.observe_term(message.term, ctx)
+        if message.vote_granted and message.term == self.current_term and self.role == "candidate":
             self.votes.add(sender)
             if len(self.votes) > (len(ctx.peers) + 1) / 2:
-                self.lead(ctx)
+                self.become_leader(ctx)

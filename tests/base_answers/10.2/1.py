@@ -4,22 +4,22 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
-        return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))
+    def is_up_to_date(self, message):
+        return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
-        for count, entry in enumerate(message.entries, message.prev):
+        for count, entry in enumerate(message.entries, message.prev_log_index):
             if self.log.term_at(count + 1) != entry.term:
-                self.change_log(count, message.entries[count - message.prev :], ctx)
+                self.replace_entries_after(count, message.entries[count - message.prev_log_index :], ctx)
                 break
-        match = message.prev + len(message.entries)
-        self.commit = max(self.commit, min(message.commit, match))
+        match = message.prev_log_index + len(message.entries)
+        self.commit_index = max(self.commit_index, min(message.leader_commit, match))
         return match
 
-    def count_copies(self, ctx):
-        lengths = sorted([len(self.log), *self.match.values()])
+    def advance_commit_index(self, ctx):
+        lengths = sorted([len(self.log), *self.match_index.values()])
         on_most = lengths[(len(lengths) - 1) // 2]
-        if self.log.term_at(on_most) == self.term:
-            self.commit = max(self.commit, on_most)
+        if self.log.term_at(on_most) == self.current_term:
+            self.commit_index = max(self.commit_index, on_most)

@@ -3,7 +3,7 @@ is right within three seconds, not for a watch."""
 
 import time
 
-from labsupport.lessons.l08_stores.etcd import read
+from labsupport.services.etcd_client import read
 
 
 def mirror(url, prefix, table):

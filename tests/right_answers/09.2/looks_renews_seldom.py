@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, get, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, get, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -18,7 +18,7 @@ def lead(url, me, work):
             if text is None:
                 revoke(url, lease)
                 return
-            leading = put_if(url, "schedule", text, "leader", token)
+            leading = put_if_leader(url, "schedule", text, "leader", token)
             if leading and time.monotonic() - renewed > 0.5:
                 renewed = time.monotonic()
                 leading = keep_alive(url, lease)

@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -17,5 +17,5 @@ def lead(url, me, work):
         elif (text := work()) is None:
             revoke(url, lease)
             return
-        elif not put_if(url, "schedule", text, "leader", token):
+        elif not put_if_leader(url, "schedule", text, "leader", token):
             token = None

@@ -3,7 +3,7 @@
 import contextlib
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 @contextlib.contextmanager
@@ -21,7 +21,7 @@ def lead(url, me, work):
         with place(url, me) as (lease, token):
             for text in iter(work, None):
                 keep_alive(url, lease)
-                if not put_if(url, "schedule", text, "leader", token):
+                if not put_if_leader(url, "schedule", text, "leader", token):
                     break
             else:
                 return

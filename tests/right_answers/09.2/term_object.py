@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, get, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, get, grant, keep_alive, put_if_leader, revoke
 
 
 class Deposed(Exception):
@@ -20,7 +20,7 @@ class Term:
             raise Deposed
 
     def write(self, text):
-        if not put_if(self.url, "schedule", text, "leader", self.token):
+        if not put_if_leader(self.url, "schedule", text, "leader", self.token):
             raise Deposed
 
 

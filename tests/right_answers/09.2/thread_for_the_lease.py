@@ -3,7 +3,7 @@
 import threading
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def keep(url, lease, over):
@@ -22,7 +22,7 @@ def lead(url, me, work):
                 text = work()
                 if text is None:
                     return
-                if not put_if(url, "schedule", text, "leader", token):
+                if not put_if_leader(url, "schedule", text, "leader", token):
                     break
         finally:
             over.set()

@@ -6,22 +6,22 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
-        return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))
+    def is_up_to_date(self, message):
+        return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
-        kept, rest = message.prev, list(message.entries)
+        kept, rest = message.prev_log_index, list(message.entries)
         while rest and self.log.term_at(kept + 1) == rest[0].term:
             kept, rest = kept + 1, rest[1:]
         if rest:
-            self.change_log(kept, rest, ctx)
-        self.commit = max(self.commit, min(message.commit, kept + len(rest)))
+            self.replace_entries_after(kept, rest, ctx)
+        self.commit_index = max(self.commit_index, min(message.leader_commit, kept + len(rest)))
         return kept + len(rest)
 
-    def count_copies(self, ctx):
+    def advance_commit_index(self, ctx):
         for group in combinations(ctx.peers, (len(ctx.peers) + 1) // 2):
-            shared = min([len(self.log)] + [self.match[name] for name in group])
-            if shared > self.commit and self.log.term_at(shared) == self.term:
-                self.commit = shared
+            shared = min([len(self.log)] + [self.match_index[name] for name in group])
+            if shared > self.commit_index and self.log.term_at(shared) == self.current_term:
+                self.commit_index = shared

@@ -4,22 +4,22 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
-        return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))
+    def is_up_to_date(self, message):
+        return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
         for index, entry in enumerate(message.entries):
-            if self.log.term_at(message.prev + index + 1) != entry.term:
-                self.change_log(message.prev + index, message.entries[index:], ctx)
+            if self.log.term_at(message.prev_log_index + index + 1) != entry.term:
+                self.replace_entries_after(message.prev_log_index + index, message.entries[index:], ctx)
                 break
-        sure = message.prev + len(message.entries)
-        self.commit = max(self.commit, min(message.commit, sure))
+        sure = message.prev_log_index + len(message.entries)
+        self.commit_index = max(self.commit_index, min(message.leader_commit, sure))
         return sure
 
-    def count_copies(self, ctx):
-        for count in range(self.commit + 1, len(self.log) + 1):
-            copies = 1 + sum(self.match[name] >= count for name in ctx.peers)
-            if 2 * copies > len(ctx.peers) + 1 and self.log.term_at(count) == self.term:
-                self.commit = count
+    def advance_commit_index(self, ctx):
+        for count in range(self.commit_index + 1, len(self.log) + 1):
+            copies = 1 + sum(self.match_index[name] >= count for name in ctx.peers)
+            if 2 * copies > len(ctx.peers) + 1 and self.log.term_at(count) == self.current_term:
+                self.commit_index = count

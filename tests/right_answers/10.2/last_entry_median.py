@@ -4,20 +4,20 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
-        return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))
+    def is_up_to_date(self, message):
+        return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
-        end = message.prev + len(message.entries)
+        end = message.prev_log_index + len(message.entries)
         if message.entries and self.log.term_at(end) != message.entries[-1].term:
-            self.change_log(message.prev, message.entries, ctx)
-        self.commit = max(self.commit, min(message.commit, end))
+            self.replace_entries_after(message.prev_log_index, message.entries, ctx)
+        self.commit_index = max(self.commit_index, min(message.leader_commit, end))
         return end
 
-    def count_copies(self, ctx):
-        lengths = sorted([len(self.log)] + [self.match[name] for name in ctx.peers], reverse=True)
+    def advance_commit_index(self, ctx):
+        lengths = sorted([len(self.log)] + [self.match_index[name] for name in ctx.peers], reverse=True)
         median = lengths[len(lengths) // 2]
-        if median > self.commit and self.log.term_at(median) == self.term:
-            self.commit = median
+        if median > self.commit_index and self.log.term_at(median) == self.current_term:
+            self.commit_index = median

@@ -4,14 +4,18 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
 
 
 class Persistence(WithoutPersistence):
-    def recall(self, ctx):
-        self.term, self.vote, self.log = ctx.load("term", 0), ctx.load("vote", None), Log(ctx.load("log", []))
+    def load_state(self, ctx):
+        self.current_term, self.voted_for, self.log = (
+            ctx.load("term", 0),
+            ctx.load("vote", None),
+            Log(ctx.load("log", [])),
+        )
 
-    def change_term(self, term, vote, ctx):
+    def set_term_and_vote(self, term, vote, ctx):
         ctx.save(term=term, vote=vote)
-        self.term, self.vote = term, vote
+        self.current_term, self.voted_for = term, vote
 
-    def change_log(self, count, entries, ctx):
+    def replace_entries_after(self, count, entries, ctx):
         left, entries = list(self.log), list(entries)
         gone = len(self.log) - len(left)
         ctx.save(log=left[: count - gone] + entries)

@@ -4,16 +4,16 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
 
 
 class Persistence(WithoutPersistence):
-    def recall(self, ctx):
-        self.term, self.vote = ctx.load("term", 0), ctx.load("vote", None)
+    def load_state(self, ctx):
+        self.current_term, self.voted_for = ctx.load("term", 0), ctx.load("vote", None)
         self.log = Log(ctx.load("log", []))
 
-    def change_term(self, term, vote, ctx):
+    def set_term_and_vote(self, term, vote, ctx):
         if (term, vote) != (ctx.load("term", 0), ctx.load("vote", None)):
             ctx.save(term=term, vote=vote)
-        self.term, self.vote = term, vote
+        self.current_term, self.voted_for = term, vote
 
-    def change_log(self, count, entries, ctx):
+    def replace_entries_after(self, count, entries, ctx):
         before = list(self.log)
         self.log[count:] = entries
         if list(self.log) != before:

@@ -6,24 +6,36 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
 
 
 class Snapshots(WithoutSnapshots):
-    def compact(self, ctx):
-        self.freeze(self.applied, self.log.term_at(self.applied), self.log[self.applied :], ctx)
+    def take_snapshot(self, ctx):
+        self.freeze(self.last_applied, self.log.term_at(self.last_applied), self.log[self.last_applied :], ctx)
 
-    def restore(self, ctx):
+    def load_snapshot(self, ctx):
         text = ctx.load("snapshot", None)
         if text is None:
-            self.state, self.applied, self.commit = {}, 0, 0
+            self.state, self.last_applied, self.commit_index = {}, 0, 0
             return
         count, term, pairs = json.loads(text)
-        self.state, self.applied, self.commit = dict(pairs), count, count
+        self.state, self.last_applied, self.commit_index = dict(pairs), count, count
         self.log = Log(list(self.log), count, term)
 
-    def install(self, message, ctx):
-        if message.count <= self.commit:
+    def handle_install_snapshot(self, message, ctx):
+        if message.last_included_index <= self.commit_index:
             return
-        fits = len(self.log) >= message.count and self.log.term_at(message.count) == message.last_term
-        self.state, self.applied, self.commit = dict(message.state), message.count, message.count
-        self.freeze(message.count, message.last_term, self.log[message.count :] if fits else [], ctx)
+        fits = (
+            len(self.log) >= message.last_included_index
+            and self.log.term_at(message.last_included_index) == message.last_included_term
+        )
+        self.state, self.last_applied, self.commit_index = (
+            dict(message.state),
+            message.last_included_index,
+            message.last_included_index,
+        )
+        self.freeze(
+            message.last_included_index,
+            message.last_included_term,
+            self.log[message.last_included_index :] if fits else [],
+            ctx,
+        )
 
     def freeze(self, count, term, rest, ctx):
         self.log = Log(rest, count, term)

@@ -6,23 +6,30 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
 class Snapshots(WithoutSnapshots):
     KEPT = 15
 
-    def compact(self, ctx):
-        start = max(self.log.start, self.applied - self.KEPT)
+    def take_snapshot(self, ctx):
+        start = max(self.log.last_included_index, self.last_applied - self.KEPT)
         self.log = Log(self.log[start:], start, self.log.term_at(start))
         self.write(ctx)
 
     def write(self, ctx):
-        ctx.save(snapshot=[self.applied, self.state, self.log.start, self.log.last_term], log=list(self.log))
+        ctx.save(
+            snapshot=[self.last_applied, self.state, self.log.last_included_index, self.log.last_included_term],
+            log=list(self.log),
+        )
 
-    def restore(self, ctx):
+    def load_snapshot(self, ctx):
         count, self.state, start, term = ctx.load("snapshot", (0, {}, 0, 0))
         self.log = Log(self.log, start, term)
-        self.commit = self.applied = count
+        self.commit_index = self.last_applied = count
 
-    def install(self, message, ctx):
-        if message.count > self.applied:
-            known = self.log.term_at(message.count) == message.last_term
-            self.log = Log(self.log[message.count :] if known else [], message.count, message.last_term)
+    def handle_install_snapshot(self, message, ctx):
+        if message.last_included_index > self.last_applied:
+            known = self.log.term_at(message.last_included_index) == message.last_included_term
+            self.log = Log(
+                self.log[message.last_included_index :] if known else [],
+                message.last_included_index,
+                message.last_included_term,
+            )
             self.state = message.state
-            self.commit = self.applied = message.count
+            self.commit_index = self.last_applied = message.last_included_index
             self.write(ctx)

@@ -8,11 +8,11 @@ class Clients(WithoutClients):
         self.answers = {}
         super().on_start(ctx)
 
-    async def ask(self, message, command, ctx):
-        entry = self.propose(command, ctx), self.term
+    async def handle_client_request(self, message, command, ctx):
+        entry = self.propose(command, ctx), self.current_term
         while entry not in self.answers:
             await ctx.sleep(0.01)
         ctx.reply(message, self.answers.pop(entry))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         self.answers[number, term] = answer

@@ -8,9 +8,9 @@ class Clients(WithoutClients):
         self.changes, self.batches, self.gathered = {}, {}, []
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         if command[0] != "read":
-            self.changes[self.propose(command, ctx), self.term] = message
+            self.changes[self.propose(command, ctx), self.current_term] = message
             return
         self.gathered.append((message, command))
         if len(self.gathered) == 1:
@@ -20,10 +20,10 @@ class Clients(WithoutClients):
         await ctx.sleep(0.02)
         batch, self.gathered = self.gathered, []
         if self.role == "leader":
-            self.batches[self.propose(batch[0][1], ctx), self.term] = batch
+            self.batches[self.propose(batch[0][1], ctx), self.current_term] = batch
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if (number, term) in self.changes:
             ctx.reply(self.changes.pop((number, term)), answer)
         for message, command in self.batches.pop((number, term), []):
-            ctx.reply(message, self.carry_out(command))
+            ctx.reply(message, self.apply_command(command))

@@ -8,10 +8,10 @@ class Clients(WithoutClients):
         self.tickets = []
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        self.tickets.append({"number": self.propose(command, ctx), "term": self.term, "message": message})
+    def handle_client_request(self, message, command, ctx):
+        self.tickets.append({"number": self.propose(command, ctx), "term": self.current_term, "message": message})
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         due = [ticket for ticket in self.tickets if ticket["number"] == number and ticket["term"] == term]
         self.tickets = [ticket for ticket in self.tickets if ticket["number"] > number and ticket["term"] >= term]
         for ticket in due:

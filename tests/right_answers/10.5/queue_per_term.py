@@ -10,11 +10,11 @@ class Clients(WithoutClients):
         self.lines = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.lines.setdefault(self.term, deque()).append((number, message))
+        self.lines.setdefault(self.current_term, deque()).append((number, message))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         line = self.lines.get(term)
         while line and line[0][0] <= number:
             place, message = line.popleft()

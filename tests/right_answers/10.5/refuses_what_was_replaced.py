@@ -9,11 +9,11 @@ class Clients(WithoutClients):
         self.asked = []
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.asked.append((number, self.term, message))
+        self.asked.append((number, self.current_term, message))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         still = []
         for place, written, message in self.asked:
             if place != number:

@@ -8,11 +8,11 @@ class Clients(WithoutClients):
         self.askers = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        self.askers[len(self.log) + 1] = (self.term, message)
+    def handle_client_request(self, message, command, ctx):
+        self.askers[len(self.log) + 1] = (self.current_term, message)
         self.propose(command, ctx)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if number in self.askers:
             asked_in, message = self.askers.pop(number)
             if asked_in == term:

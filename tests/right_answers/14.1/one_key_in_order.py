@@ -5,8 +5,7 @@ import time
 
 import pika
 
-from labsupport.lessons.l08_stores.etcd import ask, coded, delete, read
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if
+from labsupport.services.etcd_client import ask, coded, create, delete, grant, keep_alive, put_if_leader, read
 
 open_channels = {}
 
@@ -37,5 +36,5 @@ def lead(store, me, work):
         lease = grant(store, 2)
         while not (token := create(store, "leader", me, lease)) and keep_alive(store, lease):
             time.sleep(0.2)
-        while token and put_if(store, "schedule", work(), "leader", token):
+        while token and put_if_leader(store, "schedule", work(), "leader", token):
             keep_alive(store, lease)

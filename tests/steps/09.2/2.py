@@ -1,7 +1,7 @@
 import time
 
-from labsupport.lessons.l09_leader_election.leases import (
-    create, delete, get, grant, keep_alive, put, put_if_leader, revoke)
+from labsupport.services.etcd_client import create, delete, get, grant, keep_alive, put, put_if_leader, revoke
+
 
 def lead(url, me, work):
     """Campaign for leadership, and write the results of work() while this process is the leader."""

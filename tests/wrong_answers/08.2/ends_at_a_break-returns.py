@@ -1,6 +1,6 @@
 """Returns when the connection breaks."""
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+from labsupport.services.etcd_client import Compacted, changes, read
 
 
 def mirror(url, prefix, table):

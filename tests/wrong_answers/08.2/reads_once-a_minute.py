@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l08_stores.etcd import read
+from labsupport.services.etcd_client import read
 
 
 def mirror(url, prefix, table):

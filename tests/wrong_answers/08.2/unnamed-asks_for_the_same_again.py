@@ -3,7 +3,7 @@ compacted meanwhile': it never gets on."""
 
 import time
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+from labsupport.services.etcd_client import Compacted, changes, read
 
 
 def load(url, prefix, table):

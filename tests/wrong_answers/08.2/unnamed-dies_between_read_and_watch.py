@@ -7,8 +7,8 @@ edited_answer(
     globals(),
     "right_answers/08.2/reads_again_at_each_break.py",
     (
-        "from labsupport.lessons.l08_stores.etcd import Compacted, changes, read",
-        "from labsupport.lessons.l08_stores.etcd import changes, read",
+        "from labsupport.services.etcd_client import Compacted, changes, read",
+        "from labsupport.services.etcd_client import changes, read",
     ),
     ("except (OSError, Compacted):", "except OSError:"),
 )

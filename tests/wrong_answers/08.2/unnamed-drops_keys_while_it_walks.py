@@ -3,7 +3,7 @@ mirror."""
 
 import time
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+from labsupport.services.etcd_client import Compacted, changes, read
 
 
 def mirror(url, prefix, table):

@@ -3,7 +3,7 @@ failure, up to half a minute, and sleeps on when the server is there again."""
 
 import time
 
-from labsupport.lessons.l08_stores.etcd import Compacted, changes, read
+from labsupport.services.etcd_client import Compacted, changes, read
 
 
 def mirror(url, prefix, table):

@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, get, grant, keep_alive, put, revoke
+from labsupport.services.etcd_client import create, get, grant, keep_alive, put, revoke
 
 
 def lead(url, me, work):

@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, delete, get, grant, keep_alive, put_if
+from labsupport.services.etcd_client import create, delete, get, grant, keep_alive, put_if_leader
 
 
 def lead(url, me, work):
@@ -18,5 +18,5 @@ def lead(url, me, work):
                 if get(url, "leader") == me:
                     delete(url, "leader")
                 return
-            if not put_if(url, "schedule", schedule, "leader", token):
+            if not put_if_leader(url, "schedule", schedule, "leader", token):
                 break

@@ -6,8 +6,8 @@ edited_answer(
     globals(),
     "right_answers/09.2/two_loops.py",
     (
-        "from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke",
-        "from labsupport.lessons.l09_leader_election.leases import create, delete, grant, keep_alive, put_if, revoke",
+        "from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke",
+        "from labsupport.services.etcd_client import create, delete, grant, keep_alive, put_if_leader, revoke",
     ),
     ("                revoke(url, lease)\n", '                delete(url, "leader")\n'),
 )

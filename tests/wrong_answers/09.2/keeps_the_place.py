@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader
 
 
 def lead(url, me, work):
@@ -16,5 +16,5 @@ def lead(url, me, work):
             schedule = work()
             if schedule is None:
                 return
-            if not put_if(url, "schedule", schedule, "leader", token):
+            if not put_if_leader(url, "schedule", schedule, "leader", token):
                 break

@@ -6,8 +6,8 @@ edited_answer(
     globals(),
     "right_answers/09.2/two_loops.py",
     (
-        "from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke",
-        "from labsupport.lessons.l09_leader_election.leases import create, grant, put_if, revoke",
+        "from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke",
+        "from labsupport.services.etcd_client import create, grant, put_if_leader, revoke",
     ),
     ("while token and keep_alive(url, lease):", "while token:"),
 )

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/09.2/two_loops.py",
     (
-        'if not put_if(url, "schedule", text, "leader", token):',
-        'if text and not put_if(url, "schedule", text, "leader", token):',
+        'if not put_if_leader(url, "schedule", text, "leader", token):',
+        'if text and not put_if_leader(url, "schedule", text, "leader", token):',
     ),
 )

@@ -1,8 +1,8 @@
-"""Ignores what keep_alive and put_if say: once deposed it works on for ever and never runs again."""
+"""Ignores what keep_alive and put_if_leader say: once deposed it works on for ever and never runs again."""
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -15,6 +15,6 @@ def lead(url, me, work):
             if text is None:
                 revoke(url, lease)
                 return
-            put_if(url, "schedule", text, "leader", token)
+            put_if_leader(url, "schedule", text, "leader", token)
         revoke(url, lease)
         time.sleep(0.2)

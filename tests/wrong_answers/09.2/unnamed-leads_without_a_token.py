@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, get, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, get, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -16,4 +16,4 @@ def lead(url, me, work):
             if schedule is None:
                 revoke(url, lease)
                 return
-            put_if(url, "schedule", schedule, "leader", token)
+            put_if_leader(url, "schedule", schedule, "leader", token)

@@ -3,7 +3,7 @@ place once and won it again, all its writes are refused."""
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -20,4 +20,4 @@ def lead(url, me, work):
             if text is None:
                 revoke(url, lease)
                 return
-            put_if(url, "schedule", text, "leader", token)
+            put_if_leader(url, "schedule", text, "leader", token)

@@ -4,7 +4,7 @@ leader does touches the schedule of the new one'."""
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -22,6 +22,6 @@ def lead(url, me, work):
                     revoke(url, lease)
                     return
                 unwritten.append(schedule)
-            if not put_if(url, "schedule", unwritten[0], "leader", token):
+            if not put_if_leader(url, "schedule", unwritten[0], "leader", token):
                 break
             unwritten.clear()

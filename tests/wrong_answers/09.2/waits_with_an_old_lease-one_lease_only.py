@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -14,6 +14,6 @@ def lead(url, me, work):
             if text is None:
                 revoke(url, lease)
                 return
-            if not put_if(url, "schedule", text, "leader", token):
+            if not put_if_leader(url, "schedule", text, "leader", token):
                 break
         time.sleep(0.2)

@@ -2,7 +2,7 @@
 
 import time
 
-from labsupport.lessons.l09_leader_election.leases import create, grant, keep_alive, put_if, revoke
+from labsupport.services.etcd_client import create, grant, keep_alive, put_if_leader, revoke
 
 
 def lead(url, me, work):
@@ -15,5 +15,5 @@ def lead(url, me, work):
             if schedule is None:
                 revoke(url, lease)
                 return
-            if not put_if(url, "schedule", schedule, "leader", token):
+            if not put_if_leader(url, "schedule", schedule, "leader", token):
                 break

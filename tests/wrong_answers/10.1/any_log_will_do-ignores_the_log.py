@@ -1,4 +1,4 @@
-"""Votes without asking may_lead: a node with an old log leads, and committed entries get lost."""
+"""Votes without asking is_up_to_date: a node with an old log leads, and committed entries get lost."""
 
 from tests.lessons.edited_solution import edited_answer
 
@@ -6,7 +6,8 @@ edited_answer(
     globals(),
     "right_answers/10.1/set_of_voters.py",
     (
-        "granted = message.term == self.term and self.vote in (None, sender) and self.may_lead(message)",
-        "granted = message.term == self.term and self.vote in (None, sender)",
+        "granted = message.term == self.current_term and self.voted_for in (None, sender)"
+        " and self.is_up_to_date(message)",
+        "granted = message.term == self.current_term and self.voted_for in (None, sender)",
     ),
 )

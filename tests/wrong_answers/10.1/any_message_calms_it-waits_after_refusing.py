@@ -5,5 +5,5 @@ from tests.lessons.edited_solution import edited_answer
 edited_answer(
     globals(),
     "right_answers/10.1/set_of_voters.py",
-    ("            self.await_leader(ctx)\n", "        self.await_leader(ctx)\n"),
+    ("            self.reset_election_timer(ctx)\n", "        self.reset_election_timer(ctx)\n"),
 )

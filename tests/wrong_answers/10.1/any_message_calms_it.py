@@ -11,7 +11,7 @@ edited_answer(
 """,
         """\
     def on_request_vote(self, message, sender, ctx):
-        self.await_leader(ctx)
+        self.reset_election_timer(ctx)
 """,
     ),
 )

@@ -7,10 +7,10 @@ edited_answer(
     "base_answers/10.1/1.py",
     (
         """\
-    def campaign(self, ctx):
+    def start_election(self, ctx):
 """,
         """\
-    def campaign(self, ctx):
+    def start_election(self, ctx):
         if self.role == "candidate":
             return
 """,

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.1/set_of_voters.py",
     (
-        'if self.role == "candidate" and message.term == self.term and message.granted:',
-        'if self.role == "candidate" and message.granted:',
+        'if self.role == "candidate" and message.term == self.current_term and message.vote_granted:',
+        'if self.role == "candidate" and message.vote_granted:',
     ),
 )

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.1/1.py",
     (
-        'if message.granted and message.term == self.term and self.role == "candidate":',
-        "if message.granted and message.term == self.term:",
+        'if message.vote_granted and message.term == self.current_term and self.role == "candidate":',
+        "if message.vote_granted and message.term == self.current_term:",
     ),
 )

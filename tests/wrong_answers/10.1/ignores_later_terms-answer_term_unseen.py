@@ -1,4 +1,4 @@
-"""Does not call see_term for answers: a candidate that is told of a later term stays a candidate in its old one."""
+"""Does not call observe_term for answers: a candidate that is told of a later term stays a candidate in its old one."""
 
 from tests.lessons.edited_solution import edited_answer
 
@@ -7,11 +7,11 @@ edited_answer(
     "right_answers/10.1/set_of_voters.py",
     (
         """\
-    def on_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
+    def on_request_vote_response(self, message, sender, ctx):
+        self.observe_term(message.term, ctx)
 """,
         """\
-    def on_vote(self, message, sender, ctx):
+    def on_request_vote_response(self, message, sender, ctx):
 """,
     ),
 )

@@ -1,40 +1,40 @@
 """Sends its vote before it notes it. Breaks "Each node has one vote in each term" if it crashes in between: it gives
 the vote a second time."""
 
-from labsupport.lessons.l10_raft.raft import Vote, WithoutElections
+from labsupport.lessons.l10_raft.raft import RequestVoteResponse, WithoutElections
 
 
 class Elections(WithoutElections):
-    def see_term(self, term, ctx):
-        if term > self.term:
-            self.change_term(term, None, ctx)
+    def observe_term(self, term, ctx):
+        if term > self.current_term:
+            self.set_term_and_vote(term, None, ctx)
             self.role = "follower"
 
-    def campaign(self, ctx):
+    def start_election(self, ctx):
         if self.role != "leader":
             self.role = "candidate"
-            self.change_term(self.term + 1, ctx.me, ctx)
+            self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)
             self.granted_by = set()
-            self.ask_for_votes(ctx)
+            self.send_vote_requests(ctx)
             self.count_vote(ctx.me, ctx)
 
     def count_vote(self, voter, ctx):
         self.granted_by.add(voter)
         if 2 * len(self.granted_by) > len(ctx.peers) + 1:
-            self.lead(ctx)
+            self.become_leader(ctx)
 
     def on_request_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        current = message.term == self.term
-        free = self.vote is None or self.vote == sender
-        if current and free and self.may_lead(message):
-            ctx.send(sender, Vote(self.term, True))
-            self.change_term(self.term, sender, ctx)
-            self.await_leader(ctx)
+        self.observe_term(message.term, ctx)
+        current = message.term == self.current_term
+        free = self.voted_for is None or self.voted_for == sender
+        if current and free and self.is_up_to_date(message):
+            ctx.send(sender, RequestVoteResponse(self.current_term, True))
+            self.set_term_and_vote(self.current_term, sender, ctx)
+            self.reset_election_timer(ctx)
         else:
-            ctx.send(sender, Vote(self.term, False))
+            ctx.send(sender, RequestVoteResponse(self.current_term, False))
 
-    def on_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        if message.granted and message.term == self.term and self.role == "candidate":
+    def on_request_vote_response(self, message, sender, ctx):
+        self.observe_term(message.term, ctx)
+        if message.vote_granted and message.term == self.current_term and self.role == "candidate":
             self.count_vote(sender, ctx)

@@ -1,32 +1,32 @@
 """Answers in the candidate's term and not in its own, as the task has it: a candidate of the past never hears of the
 present one."""
 
-from labsupport.lessons.l10_raft.raft import Vote, WithoutElections
+from labsupport.lessons.l10_raft.raft import RequestVoteResponse, WithoutElections
 
 
 class Elections(WithoutElections):
-    def see_term(self, term, ctx):
-        if term > self.term:
-            self.change_term(term, None, ctx)
+    def observe_term(self, term, ctx):
+        if term > self.current_term:
+            self.set_term_and_vote(term, None, ctx)
             self.role = "follower"
 
-    def campaign(self, ctx):
-        self.change_term(self.term + 1, ctx.me, ctx)
+    def start_election(self, ctx):
+        self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)
         self.role = "candidate"
         self.votes = {ctx.me}
-        self.ask_for_votes(ctx)
+        self.send_vote_requests(ctx)
 
     def on_request_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        granted = message.term == self.term and self.vote in (None, sender) and self.may_lead(message)
+        self.observe_term(message.term, ctx)
+        granted = message.term == self.current_term and self.voted_for in (None, sender) and self.is_up_to_date(message)
         if granted:
-            self.change_term(self.term, sender, ctx)
-            self.await_leader(ctx)
-        ctx.send(sender, Vote(message.term, granted))
+            self.set_term_and_vote(self.current_term, sender, ctx)
+            self.reset_election_timer(ctx)
+        ctx.send(sender, RequestVoteResponse(message.term, granted))
 
-    def on_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
-        if self.role == "candidate" and message.term == self.term and message.granted:
+    def on_request_vote_response(self, message, sender, ctx):
+        self.observe_term(message.term, ctx)
+        if self.role == "candidate" and message.term == self.current_term and message.vote_granted:
             self.votes.add(sender)
             if len(self.votes) > (len(ctx.peers) + 1) / 2:
-                self.lead(ctx)
+                self.become_leader(ctx)

@@ -8,7 +8,7 @@ edited_answer(
     (
         """\
     def on_request_vote(self, message, sender, ctx):
-        self.see_term(message.term, ctx)
+        self.observe_term(message.term, ctx)
 """,
         """\
     def on_request_vote(self, message, sender, ctx):

@@ -6,7 +6,9 @@ edited_answer(
     globals(),
     "base_answers/10.1/1.py",
     (
-        "granted = message.term == self.term and self.vote in (None, sender) and self.may_lead(message)",
-        "granted = (message.term != self.term or self.vote in (None, sender)) and self.may_lead(message)",
+        "granted = message.term == self.current_term and self.voted_for in (None, sender)"
+        " and self.is_up_to_date(message)",
+        "granted = (message.term != self.current_term or self.voted_for in (None, sender))"
+        " and self.is_up_to_date(message)",
     ),
 )

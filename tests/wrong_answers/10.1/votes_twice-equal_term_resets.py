@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.1/set_of_voters.py",
     (
-        "if term > self.term:",
-        'if term > self.term or (term == self.term and self.role == "follower"):',
+        "if term > self.current_term:",
+        'if term > self.current_term or (term == self.current_term and self.role == "follower"):',
     ),
 )

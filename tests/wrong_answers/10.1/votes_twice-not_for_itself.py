@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.1/1.py",
     (
-        "self.change_term(self.term + 1, ctx.me, ctx)",
-        "self.change_term(self.term + 1, None, ctx)",
+        "self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)",
+        "self.set_term_and_vote(self.current_term + 1, None, ctx)",
     ),
 )

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.1/set_of_voters.py",
     (
-        "self.change_term(self.term + 1, ctx.me, ctx)",
-        "self.change_term(self.term + 1, None, ctx)",
+        "self.set_term_and_vote(self.current_term + 1, ctx.me, ctx)",
+        "self.set_term_and_vote(self.current_term + 1, None, ctx)",
     ),
 )

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "self.commit = max(self.commit, min(message.commit, sure))",
-        "self.commit = max(self.commit, min(message.commit, len(self.log)))",
+        "self.commit_index = max(self.commit_index, min(message.leader_commit, sure))",
+        "self.commit_index = max(self.commit_index, min(message.leader_commit, len(self.log)))",
     ),
 )

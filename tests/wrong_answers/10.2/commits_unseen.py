@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.2/1.py",
     (
-        "self.commit = max(self.commit, min(message.commit, match))",
-        "self.commit = max(self.commit, message.commit)",
+        "self.commit_index = max(self.commit_index, min(message.leader_commit, match))",
+        "self.commit_index = max(self.commit_index, message.leader_commit)",
     ),
 )

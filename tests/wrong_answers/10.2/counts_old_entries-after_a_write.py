@@ -6,23 +6,23 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
+    def is_up_to_date(self, message):
         mine = self.log.term_at(len(self.log)), len(self.log)
-        return (message.last_term, message.length) >= mine
+        return (message.last_log_term, message.last_log_index) >= mine
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
-        sure = message.prev + len(message.entries)
-        for place, entry in enumerate(message.entries, message.prev + 1):
+        sure = message.prev_log_index + len(message.entries)
+        for place, entry in enumerate(message.entries, message.prev_log_index + 1):
             if self.log.term_at(place) != entry.term:
-                self.change_log(place - 1, message.entries[place - 1 - message.prev :], ctx)
+                self.replace_entries_after(place - 1, message.entries[place - 1 - message.prev_log_index :], ctx)
                 break
-        self.commit = max(self.commit, min(message.commit, sure))
+        self.commit_index = max(self.commit_index, min(message.leader_commit, sure))
         return sure
 
-    def count_copies(self, ctx):
-        copies = sorted([len(self.log), *self.match.values()], reverse=True)
+    def advance_commit_index(self, ctx):
+        copies = sorted([len(self.log), *self.match_index.values()], reverse=True)
         safe = copies[len(copies) // 2]
-        if safe > self.commit and self.log.term_at(len(self.log)) == self.term:
-            self.commit = safe
+        if safe > self.commit_index and self.log.term_at(len(self.log)) == self.current_term:
+            self.commit_index = safe

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "if 2 * copies > len(ctx.peers) + 1 and self.log.term_at(count) == self.term:",
+        "if 2 * copies > len(ctx.peers) + 1 and self.log.term_at(count) == self.current_term:",
         "if 2 * copies > len(ctx.peers) + 1:",
     ),
 )

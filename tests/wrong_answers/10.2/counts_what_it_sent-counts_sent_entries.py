@@ -1,4 +1,4 @@
-"""Counts self.next instead of self.match: entries that were sent but never arrived are committed."""
+"""Counts self.next_index instead of self.match_index: entries that were sent but never arrived are committed."""
 
 from tests.lessons.edited_solution import edited_answer
 
@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "copies = 1 + sum(self.match[name] >= count for name in ctx.peers)",
-        "copies = 1 + sum(self.next[name] >= count for name in ctx.peers)",
+        "copies = 1 + sum(self.match_index[name] >= count for name in ctx.peers)",
+        "copies = 1 + sum(self.next_index[name] - 1 >= count for name in ctx.peers)",
     ),
 )

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.2/1.py",
     (
-        "lengths = sorted([len(self.log), *self.match.values()])",
-        "lengths = sorted([len(self.log), *self.next.values()])",
+        "lengths = sorted([len(self.log), *self.match_index.values()])",
+        "lengths = sorted([len(self.log), *(index - 1 for index in self.next_index.values())])",
     ),
 )

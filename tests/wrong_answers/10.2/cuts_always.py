@@ -4,20 +4,20 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
-        return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))
+    def is_up_to_date(self, message):
+        return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
         if message.entries:
-            self.change_log(message.prev, message.entries, ctx)
-        match = message.prev + len(message.entries)
-        self.commit = max(self.commit, min(message.commit, match))
+            self.replace_entries_after(message.prev_log_index, message.entries, ctx)
+        match = message.prev_log_index + len(message.entries)
+        self.commit_index = max(self.commit_index, min(message.leader_commit, match))
         return match
 
-    def count_copies(self, ctx):
-        lengths = sorted([len(self.log), *self.match.values()])
+    def advance_commit_index(self, ctx):
+        lengths = sorted([len(self.log), *self.match_index.values()])
         on_most = lengths[(len(lengths) - 1) // 2]
-        if self.log.term_at(on_most) == self.term:
-            self.commit = max(self.commit, on_most)
+        if self.log.term_at(on_most) == self.current_term:
+            self.commit_index = max(self.commit_index, on_most)

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "if self.log.term_at(message.prev) != message.prev_term:",
-        "if self.log.term_at(message.prev) is None:",
+        "if self.log.term_at(message.prev_log_index) != message.prev_log_term:",
+        "if self.log.term_at(message.prev_log_index) is None:",
     ),
 )

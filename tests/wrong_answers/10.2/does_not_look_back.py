@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.2/1.py",
     (
-        "if self.log.term_at(message.prev) != message.prev_term:",
-        "if message.prev > len(self.log):",
+        "if self.log.term_at(message.prev_log_index) != message.prev_log_term:",
+        "if message.prev_log_index > len(self.log):",
     ),
 )

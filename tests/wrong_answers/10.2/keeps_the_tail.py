@@ -7,12 +7,15 @@ edited_answer(
     "base_answers/10.2/1.py",
     (
         """\
-                self.change_log(count, message.entries[count - message.prev :], ctx)
+                self.replace_entries_after(count, message.entries[count - message.prev_log_index :], ctx)
 """,
         """\
-                self.change_log(
+                self.replace_entries_after(
                     count,
-                    [*message.entries[count - message.prev :], *self.log[message.prev + len(message.entries) :]],
+                    [
+                        *message.entries[count - message.prev_log_index :],
+                        *self.log[message.prev_log_index + len(message.entries) :],
+                    ],
                     ctx,
                 )
 """,

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))",
-        "return (message.length, message.last_term) >= (len(self.log), self.log.term_at(len(self.log)))",
+        "return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))",
+        "return (message.last_log_index, message.last_log_term) >= (len(self.log), self.log.term_at(len(self.log)))",
     ),
 )

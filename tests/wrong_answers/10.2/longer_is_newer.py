@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.2/1.py",
     (
-        "return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))",
-        "return message.length >= len(self.log)",
+        "return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))",
+        "return message.last_log_index >= len(self.log)",
     ),
 )

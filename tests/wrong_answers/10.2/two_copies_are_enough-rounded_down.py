@@ -5,34 +5,34 @@ from labsupport.lessons.l10_raft.raft import WithoutReplication
 
 
 class Replication(WithoutReplication):
-    def may_lead(self, message):
+    def is_up_to_date(self, message):
         mine = self.log.term_at(len(self.log))
-        if message.last_term > mine:
+        if message.last_log_term > mine:
             return True
-        if message.last_term < mine:
+        if message.last_log_term < mine:
             return False
-        return message.length >= len(self.log)
+        return message.last_log_index >= len(self.log)
 
-    def take(self, message, ctx):
-        if self.log.term_at(message.prev) != message.prev_term:
+    def handle_append_entries(self, message, ctx):
+        if self.log.term_at(message.prev_log_index) != message.prev_log_term:
             return None
-        numbered = list(enumerate(message.entries, message.prev + 1))
+        numbered = list(enumerate(message.entries, message.prev_log_index + 1))
         for number, entry in numbered:
             if number <= len(self.log) and self.log.term_at(number) != entry.term:
-                self.change_log(number - 1, [], ctx)
+                self.replace_entries_after(number - 1, [], ctx)
         missing = [entry for number, entry in numbered if number > len(self.log)]
         if missing:
-            self.change_log(len(self.log), missing, ctx)
-        match = message.prev + len(message.entries)
-        if message.commit > self.commit:
-            self.commit = max(self.commit, min(message.commit, match))
+            self.replace_entries_after(len(self.log), missing, ctx)
+        match = message.prev_log_index + len(message.entries)
+        if message.leader_commit > self.commit_index:
+            self.commit_index = max(self.commit_index, min(message.leader_commit, match))
         return match
 
-    def count_copies(self, ctx):
+    def advance_commit_index(self, ctx):
         majority = (len(ctx.peers) + 1) // 2
-        best = self.commit
-        for count in range(self.commit + 1, len(self.log) + 1):
-            holders = {ctx.me} | {peer for peer in ctx.peers if self.match[peer] >= count}
-            if len(holders) >= majority and self.log.term_at(count) == self.term:
+        best = self.commit_index
+        for count in range(self.commit_index + 1, len(self.log) + 1):
+            holders = {ctx.me} | {peer for peer in ctx.peers if self.match_index[peer] >= count}
+            if len(holders) >= majority and self.log.term_at(count) == self.current_term:
                 best = count
-        self.commit = best
+        self.commit_index = best

@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "copies = 1 + sum(self.match[name] >= count for name in ctx.peers)",
-        "copies = sum(self.match[name] >= count for name in ctx.peers)",
+        "copies = 1 + sum(self.match_index[name] >= count for name in ctx.peers)",
+        "copies = sum(self.match_index[name] >= count for name in ctx.peers)",
     ),
 )

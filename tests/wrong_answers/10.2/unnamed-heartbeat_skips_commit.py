@@ -12,7 +12,7 @@ edited_answer(
         """\
             return None
         if not message.entries:
-            return message.prev
+            return message.prev_log_index
 """,
     ),
 )

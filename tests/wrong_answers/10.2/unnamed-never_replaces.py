@@ -7,11 +7,11 @@ edited_answer(
     "base_answers/10.2/1.py",
     (
         """\
-        for count, entry in enumerate(message.entries, message.prev):
+        for count, entry in enumerate(message.entries, message.prev_log_index):
             if self.log.term_at(count + 1) != entry.term:
 """,
         """\
-        for count in range(message.prev, message.prev + len(message.entries)):
+        for count in range(message.prev_log_index, message.prev_log_index + len(message.entries)):
             if self.log.term_at(count + 1) is None:
 """,
     ),

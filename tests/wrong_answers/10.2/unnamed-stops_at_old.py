@@ -7,10 +7,10 @@ edited_answer(
     "right_answers/10.2/first_conflict.py",
     (
         """\
-                self.commit = count
+                self.commit_index = count
 """,
         """\
-                self.commit = count
+                self.commit_index = count
             else:
                 break
 """,

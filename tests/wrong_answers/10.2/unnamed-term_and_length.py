@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.2/first_conflict.py",
     (
-        "return (message.last_term, message.length) >= (self.log.term_at(len(self.log)), len(self.log))",
-        "return message.last_term >= self.log.term_at(len(self.log)) and message.length >= len(self.log)",
+        "return (message.last_log_term, message.last_log_index) >= (self.log.term_at(len(self.log)), len(self.log))",
+        "return message.last_log_term >= self.log.term_at(len(self.log)) and message.last_log_index >= len(self.log)",
     ),
 )

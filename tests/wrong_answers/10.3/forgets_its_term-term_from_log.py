@@ -4,15 +4,15 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
 
 
 class Persistence(WithoutPersistence):
-    def recall(self, ctx):
-        self.vote = ctx.load("vote", None)
+    def load_state(self, ctx):
+        self.voted_for = ctx.load("vote", None)
         self.log = Log(ctx.load("log", []))
-        self.term = self.log.term_at(len(self.log))
+        self.current_term = self.log.term_at(len(self.log))
 
-    def change_term(self, term, vote, ctx):
-        self.term, self.vote = term, vote
+    def set_term_and_vote(self, term, vote, ctx):
+        self.current_term, self.voted_for = term, vote
         ctx.save(vote=vote)
 
-    def change_log(self, count, entries, ctx):
+    def replace_entries_after(self, count, entries, ctx):
         self.log[count:] = entries
         ctx.save(log=list(self.log))

@@ -4,15 +4,15 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutPersistence
 
 
 class Persistence(WithoutPersistence):
-    def recall(self, ctx):
-        self.term, self.vote = ctx.load("term", 0), ctx.load("vote")
+    def load_state(self, ctx):
+        self.current_term, self.voted_for = ctx.load("term", 0), ctx.load("vote")
         self.log = Log(ctx.load("log", []))
 
-    def change_term(self, term, vote, ctx):
-        self.term, self.vote = term, vote
+    def set_term_and_vote(self, term, vote, ctx):
+        self.current_term, self.voted_for = term, vote
         ctx.save(vote=vote)
         ctx.save(term=term)
 
-    def change_log(self, count, entries, ctx):
+    def replace_entries_after(self, count, entries, ctx):
         self.log[count:] = entries
         ctx.save(log=list(self.log))

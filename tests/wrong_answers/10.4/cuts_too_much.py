@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "base_answers/10.4/1.py",
     (
-        "self.keep(self.applied, self.log.term_at(self.applied), self.log[self.applied :], ctx)",
-        "self.keep(self.applied, self.log.term_at(self.applied), [], ctx)",
+        "self.keep(self.last_applied, self.log.term_at(self.last_applied), self.log[self.last_applied :], ctx)",
+        "self.keep(self.last_applied, self.log.term_at(self.last_applied), [], ctx)",
     ),
 )

@@ -9,19 +9,24 @@ class Snapshots(WithoutSnapshots):
         ctx.save(log=list(rest), snapshot=[count, last_term, self.state])
         self.log = Log(rest, count, last_term)
 
-    def compact(self, ctx):
-        count = self.applied
-        self.replace_beginning(count, self.term, self.log[count:], ctx)
+    def take_snapshot(self, ctx):
+        count = self.last_applied
+        self.replace_beginning(count, self.current_term, self.log[count:], ctx)
 
-    def restore(self, ctx):
+    def load_snapshot(self, ctx):
         count, last_term, self.state = ctx.load("snapshot", [0, 0, {}])
-        self.log = Log(list(self.log), start=count, last_term=last_term)
-        self.applied = count
-        self.commit = count
+        self.log = Log(list(self.log), last_included_index=count, last_included_term=last_term)
+        self.last_applied = count
+        self.commit_index = count
 
-    def install(self, message, ctx):
-        if message.count > self.commit:
-            known = self.log.term_at(message.count) == message.last_term
+    def handle_install_snapshot(self, message, ctx):
+        if message.last_included_index > self.commit_index:
+            known = self.log.term_at(message.last_included_index) == message.last_included_term
             self.state = dict(message.state)
-            self.applied = self.commit = message.count
-            self.replace_beginning(message.count, message.last_term, self.log[message.count :] if known else [], ctx)
+            self.last_applied = self.commit_index = message.last_included_index
+            self.replace_beginning(
+                message.last_included_index,
+                message.last_included_term,
+                self.log[message.last_included_index :] if known else [],
+                ctx,
+            )

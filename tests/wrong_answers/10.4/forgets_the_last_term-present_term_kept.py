@@ -5,5 +5,5 @@ from tests.lessons.edited_solution import edited_answer
 edited_answer(
     globals(),
     "right_answers/10.4/one_save.py",
-    ("last_term = self.log.term_at(count)", "last_term = self.term"),
+    ("last_term = self.log.term_at(count)", "last_term = self.current_term"),
 )

@@ -7,7 +7,7 @@ edited_answer(
     "right_answers/10.4/one_save.py",
     (
         """\
-        if count <= self.applied:
+        if count <= self.last_applied:
             return
 """,
         "",

@@ -5,5 +5,5 @@ from tests.lessons.edited_solution import edited_answer
 edited_answer(
     globals(),
     "base_answers/10.4/1.py",
-    ("if message.count > self.applied:", "if message.count:"),
+    ("if message.last_included_index > self.last_applied:", "if message.last_included_index:"),
 )

@@ -7,11 +7,11 @@ edited_answer(
     "right_answers/10.4/one_save.py",
     (
         """\
-        self.commit = self.applied = count
+        self.commit_index = self.last_applied = count
         ctx.save(snapshot=[dict(self.state), count, last_term], log=list(self.log))
 """,
         """\
-        self.commit = self.applied = count
+        self.commit_index = self.last_applied = count
         ctx.save(log=list(self.log))
         ctx.save(snapshot=[dict(self.state), count, last_term])
 """,

@@ -6,7 +6,17 @@ edited_answer(
     globals(),
     "base_answers/10.4/1.py",
     (
-        "self.keep(message.count, message.last_term, self.log[message.count :] if known else [], ctx)",
-        "self.log = Log(self.log[message.count :] if known else [], message.count, message.last_term)",
+        """\
+            self.keep(
+                message.last_included_index,
+                message.last_included_term,
+                self.log[message.last_included_index :] if known else [],
+                ctx,
+            )
+""",
+        """\
+            rest = self.log[message.last_included_index :] if known else []
+            self.log = Log(rest, message.last_included_index, message.last_included_term)
+""",
     ),
 )

@@ -6,23 +6,23 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
 
 
 class Snapshots(WithoutSnapshots):
-    def compact(self, ctx):
-        last_term = self.log.term_at(self.applied)
-        self.log = Log(self.log[self.applied :], self.applied, last_term)
-        ctx.save(log=list(self.log), snapshot=[dict(self.state), self.applied, last_term])
+    def take_snapshot(self, ctx):
+        last_term = self.log.term_at(self.last_applied)
+        self.log = Log(self.log[self.last_applied :], self.last_applied, last_term)
+        ctx.save(log=list(self.log), snapshot=[dict(self.state), self.last_applied, last_term])
 
-    def restore(self, ctx):
+    def load_snapshot(self, ctx):
         state, count, last_term = ctx.load("snapshot", [{}, 0, 0])
         self.log = Log(list(self.log), count, last_term)
         self.state = dict(state)
-        self.applied, self.commit = count, len(self.log)
+        self.last_applied, self.commit_index = count, len(self.log)
 
-    def install(self, message, ctx):
-        if message.count <= self.applied:
+    def handle_install_snapshot(self, message, ctx):
+        if message.last_included_index <= self.last_applied:
             return
-        fits = self.log.term_at(message.count) == message.last_term
-        rest = self.log[message.count :] if fits else []
-        self.log = Log(rest, message.count, message.last_term)
+        fits = self.log.term_at(message.last_included_index) == message.last_included_term
+        rest = self.log[message.last_included_index :] if fits else []
+        self.log = Log(rest, message.last_included_index, message.last_included_term)
         self.state = dict(message.state)
-        self.applied = self.commit = message.count
-        ctx.save(log=list(self.log), snapshot=[dict(self.state), self.applied, message.last_term])
+        self.last_applied = self.commit_index = message.last_included_index
+        ctx.save(log=list(self.log), snapshot=[dict(self.state), self.last_applied, message.last_included_term])

@@ -5,5 +5,5 @@ from tests.lessons.edited_solution import edited_answer
 edited_answer(
     globals(),
     "right_answers/10.4/one_save.py",
-    ("if count <= self.applied:", "if count <= len(self.log):"),
+    ("if count <= self.last_applied:", "if count <= len(self.log):"),
 )

@@ -5,25 +5,25 @@ from labsupport.lessons.l10_raft.raft import Log, WithoutSnapshots
 
 
 class Snapshots(WithoutSnapshots):
-    def compact(self, ctx):
-        done = self.applied
-        self.log = Log(self.log[done:], start=done, last_term=self.log.term_at(done))
+    def take_snapshot(self, ctx):
+        done = self.last_applied
+        self.log = Log(self.log[done:], last_included_index=done, last_included_term=self.log.term_at(done))
         ctx.save(log=list(self.log), snapshot=dict(done=done, last_term=self.log.term_at(done), state=self.state))
 
-    def restore(self, ctx):
+    def load_snapshot(self, ctx):
         snapshot = ctx.load("snapshot", dict(done=0, last_term=0, state={}))
         self.state = snapshot["state"]
-        self.applied = self.commit = snapshot["done"]
-        self.log = Log(self.log, self.applied, snapshot["last_term"])
+        self.last_applied = self.commit_index = snapshot["done"]
+        self.log = Log(self.log, self.last_applied, snapshot["last_term"])
         for entry in self.log:
-            self.carry_out(entry.command)
-        self.applied = self.commit = len(self.log)
+            self.apply_command(entry.command)
+        self.last_applied = self.commit_index = len(self.log)
 
-    def install(self, message, ctx):
-        if message.count <= self.applied:
+    def handle_install_snapshot(self, message, ctx):
+        if message.last_included_index <= self.last_applied:
             return
-        if self.log.term_at(message.count) != message.last_term:
-            self.log = Log([], message.count, message.last_term)
+        if self.log.term_at(message.last_included_index) != message.last_included_term:
+            self.log = Log([], message.last_included_index, message.last_included_term)
         self.state = message.state
-        self.applied = self.commit = message.count
-        self.compact(ctx)
+        self.last_applied = self.commit_index = message.last_included_index
+        self.take_snapshot(ctx)

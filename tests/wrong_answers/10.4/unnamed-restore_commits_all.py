@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.4/one_save.py",
     (
-        "self.applied = self.commit = count",
-        "self.applied, self.commit = count, len(self.log)",
+        "self.last_applied = self.commit_index = count",
+        "self.last_applied, self.commit_index = count, len(self.log)",
     ),
 )

@@ -10,11 +10,11 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
         self.waiting[number] = message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         message = self.waiting.pop(number, None) if self.role == "leader" else None
         if message is not None:
             ctx.reply(message, answer)

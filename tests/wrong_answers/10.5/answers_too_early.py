@@ -8,9 +8,9 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         self.propose(command, ctx)
-        ctx.reply(message, self.carry_out(command))
+        ctx.reply(message, self.apply_command(command))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         pass

@@ -9,9 +9,9 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.waiting[number] = (self.term, message)
+        self.waiting[number] = (self.current_term, message)
         if command[0] == "read":
             ctx.spawn(self.answer_in_time(number, message, command, ctx))
 
@@ -19,9 +19,9 @@ class Clients(WithoutClients):
         await ctx.sleep(0.8)
         if number in self.waiting and self.waiting[number][1] is message:
             del self.waiting[number]
-            ctx.reply(message, self.carry_out(command))
+            ctx.reply(message, self.apply_command(command))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         asked_in, message = self.waiting.pop(number, (None, None))
         if asked_in == term:
             ctx.reply(message, answer)

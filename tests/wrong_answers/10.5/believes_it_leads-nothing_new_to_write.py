@@ -10,14 +10,14 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         match command:
             case ["write", key, value] if key in self.state and self.state[key] == value:
-                return ctx.reply(message, self.carry_out(command))  # nothing changes
+                return ctx.reply(message, self.apply_command(command))  # nothing changes
         number = self.propose(command, ctx)
-        self.waiting[number, self.term] = message
+        self.waiting[number, self.current_term] = message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         message = self.waiting.pop((number, term), None)
         if message is not None:
             ctx.reply(message, answer)

@@ -8,16 +8,16 @@ class Clients(WithoutClients):
         self.unanswered = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         if command[0] == "cas":
             _, key, old, _ = command
             if self.state.get(key) != old:  # nothing to write, so nothing to agree on
-                ctx.reply(message, self.carry_out(command))
+                ctx.reply(message, self.apply_command(command))
                 return
         number = self.propose(command, ctx)
-        self.unanswered[number, self.term] = message
+        self.unanswered[number, self.current_term] = message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         message = self.unanswered.pop((number, term), None)
         if message is not None:
             ctx.reply(message, answer)

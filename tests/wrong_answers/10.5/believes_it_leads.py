@@ -8,13 +8,13 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         if command[0] == "read":
-            ctx.reply(message, self.carry_out(command))
+            ctx.reply(message, self.apply_command(command))
             return
-        self.waiting[self.propose(command, ctx)] = (self.term, message)
+        self.waiting[self.propose(command, ctx)] = (self.current_term, message)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         asked_in, message = self.waiting.pop(number, (None, None))
         if asked_in == term:
             ctx.reply(message, answer)

@@ -10,17 +10,17 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.waiting[number, self.term] = message
-        ctx.spawn(self.insist(message, command, (number, self.term), ctx))
+        self.waiting[number, self.current_term] = message
+        ctx.spawn(self.insist(message, command, (number, self.current_term), ctx))
 
     async def insist(self, message, command, entry, ctx):
         await ctx.sleep(0.3)
         if self.role == "leader" and self.waiting.pop(entry, None) is not None:
-            self.ask(message, command, ctx)
+            self.handle_client_request(message, command, ctx)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         message = self.waiting.pop((number, term), None)
         if message is not None:
             ctx.reply(message, answer)

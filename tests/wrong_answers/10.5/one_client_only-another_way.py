@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "right_answers/10.5/number_and_term.py",
     (
-        "self.waiting[self.propose(command, ctx), self.term] = message",
-        "self.waiting = {(self.propose(command, ctx), self.term): message}",
+        "self.waiting[self.propose(command, ctx), self.current_term] = message",
+        "self.waiting = {(self.propose(command, ctx), self.current_term): message}",
     ),
 )

@@ -9,11 +9,11 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.waiting[str(command)] = number, self.term, message
+        self.waiting[str(command)] = number, self.current_term, message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         for command, (place, asked_in, message) in list(self.waiting.items()):
             if (place, asked_in) == (number, term):
                 ctx.reply(message, answer)

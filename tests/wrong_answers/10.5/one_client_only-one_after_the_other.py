@@ -11,16 +11,16 @@ class Clients(WithoutClients):
         self.queue, self.current = deque(), None
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         self.queue.append((message, command))
         self.go_on(ctx)
 
     def go_on(self, ctx):
         if self.current is None and self.queue:
             message, command = self.queue.popleft()
-            self.current = self.propose(command, ctx), self.term, message
+            self.current = self.propose(command, ctx), self.current_term, message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if self.current is not None and self.current[:2] == (number, term):
             ctx.reply(self.current[2], answer)
             self.current = None

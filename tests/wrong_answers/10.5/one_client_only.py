@@ -9,10 +9,10 @@ class Clients(WithoutClients):
         self.number = self.asked_in = self.message = None
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        self.number, self.asked_in, self.message = self.propose(command, ctx), self.term, message
+    def handle_client_request(self, message, command, ctx):
+        self.number, self.asked_in, self.message = self.propose(command, ctx), self.current_term, message
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if self.message is not None and (number, term) == (self.number, self.asked_in):
             ctx.reply(self.message, answer)
             self.message = None

@@ -8,11 +8,11 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        early = self.carry_out(command) if command[0] == "read" else None
-        self.waiting[self.propose(command, ctx), self.term] = (message, early)
+    def handle_client_request(self, message, command, ctx):
+        early = self.apply_command(command) if command[0] == "read" else None
+        self.waiting[self.propose(command, ctx), self.current_term] = (message, early)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if (number, term) in self.waiting:
             message, early = self.waiting.pop((number, term))
             ctx.reply(message, answer if early is None else early)

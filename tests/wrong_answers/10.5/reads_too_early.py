@@ -8,14 +8,14 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         self.waiting[self.propose(command, ctx)] = (
-            self.term,
+            self.current_term,
             message,
-            self.carry_out(command) if command[0] == "read" else None,
+            self.apply_command(command) if command[0] == "read" else None,
         )
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         asked_in, message, found = self.waiting.pop(number, (None, None, None))
         if asked_in == term:
             ctx.reply(message, found or answer)

@@ -10,8 +10,8 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        entry = self.propose(command, ctx), self.term
+    def handle_client_request(self, message, command, ctx):
+        entry = self.propose(command, ctx), self.current_term
         self.waiting[entry] = message
         ctx.spawn(self.expire(entry, ctx))
 
@@ -20,6 +20,6 @@ class Clients(WithoutClients):
         if entry in self.waiting:
             ctx.reply(self.waiting.pop(entry), Error(11, "no majority, nothing was changed"))
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if (number, term) in self.waiting:
             ctx.reply(self.waiting.pop((number, term)), answer)

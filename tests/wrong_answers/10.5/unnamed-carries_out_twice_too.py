@@ -8,10 +8,10 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        self.waiting[self.propose(command, ctx), self.term] = (message, command)
+    def handle_client_request(self, message, command, ctx):
+        self.waiting[self.propose(command, ctx), self.current_term] = (message, command)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if (number, term) in self.waiting:
             message, command = self.waiting.pop((number, term))
-            ctx.reply(message, self.carry_out(command))
+            ctx.reply(message, self.apply_command(command))

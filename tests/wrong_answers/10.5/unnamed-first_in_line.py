@@ -8,10 +8,10 @@ class Clients(WithoutClients):
         self.waiting = []
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         self.propose(command, ctx)
         self.waiting.append(message)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if self.waiting:
             ctx.reply(self.waiting.pop(0), answer)

@@ -10,8 +10,8 @@ class Clients(WithoutClients):
         self.expected, self.answers = set(), {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        entry = self.propose(command, ctx), self.term
+    def handle_client_request(self, message, command, ctx):
+        entry = self.propose(command, ctx), self.current_term
         self.expected.add(entry)
         ctx.spawn(self.answer_later(message, entry, ctx))
 
@@ -21,6 +21,6 @@ class Clients(WithoutClients):
             ctx.reply(message, self.answers.pop(entry))
         self.expected.discard(entry)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if (number, term) in self.expected:
             self.answers[number, term] = answer

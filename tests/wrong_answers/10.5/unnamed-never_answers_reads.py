@@ -8,10 +8,10 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        self.waiting[self.propose(command, ctx)] = (self.term, message)
+    def handle_client_request(self, message, command, ctx):
+        self.waiting[self.propose(command, ctx)] = (self.current_term, message)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         asked_in, message = self.waiting.pop(number, (None, None))
         if asked_in == term and type(answer).__name__ != "KeyRead":
             ctx.reply(message, answer)

@@ -9,15 +9,15 @@ class Clients(WithoutClients):
         self.waiting = {}
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
+    def handle_client_request(self, message, command, ctx):
         number = self.propose(command, ctx)
-        self.waiting[number] = (self.term, message, command)
+        self.waiting[number] = (self.current_term, message, command)
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         if number not in self.waiting:
             return
         asked_in, message, command = self.waiting.pop(number)
         if asked_in == term:
             ctx.reply(message, answer)
         else:
-            self.ask(message, command, ctx)
+            self.handle_client_request(message, command, ctx)

@@ -11,17 +11,17 @@ class Clients(WithoutClients):
         self.open_reads = {}  # (key, term) -> (number, term)
         super().on_start(ctx)
 
-    def ask(self, message, command, ctx):
-        read = (command[1], self.term) if command[0] == "read" else None
+    def handle_client_request(self, message, command, ctx):
+        read = (command[1], self.current_term) if command[0] == "read" else None
         if read in self.open_reads:
             self.waiting[self.open_reads[read]].append(message)
             return
-        entry = self.propose(command, ctx), self.term
+        entry = self.propose(command, ctx), self.current_term
         self.waiting[entry] = [message]
         if read:
             self.open_reads[read] = entry
 
-    def done(self, number, term, answer, ctx):
+    def handle_applied_entry(self, number, term, answer, ctx):
         for message in self.waiting.pop((number, term), []):
             ctx.reply(message, answer)
         for read, entry in list(self.open_reads.items()):

@@ -4,8 +4,8 @@ import json
 
 import pika
 
-from labsupport.lessons.l08_stores.etcd import ask, coded, delete, read
 from labsupport.lessons.l14_order_system.pieces import lead as lead
+from labsupport.services.etcd_client import ask, coded, delete, read
 
 
 def publish(broker, *messages, confirm=True):

@@ -4,9 +4,9 @@ import json
 
 import pika
 
-from labsupport.lessons.l08_stores.etcd import delete, read
 from labsupport.lessons.l14_order_system.pieces import lead as lead
 from labsupport.lessons.l14_order_system.pieces import write_new
+from labsupport.services.etcd_client import delete, read
 
 
 def pay(store, broker, order):

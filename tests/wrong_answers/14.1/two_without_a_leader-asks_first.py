@@ -5,9 +5,8 @@ import time
 
 import pika
 
-from labsupport.lessons.l08_stores.etcd import delete, put, read
-from labsupport.lessons.l09_leader_election.leases import create, get, grant, keep_alive
 from labsupport.lessons.l14_order_system.pieces import write_new
+from labsupport.services.etcd_client import create, delete, get, grant, keep_alive, put, read
 
 
 def publish(broker, *messages, confirm=True):

@@ -4,8 +4,8 @@ import json
 
 import pika
 
-from labsupport.lessons.l08_stores.etcd import delete, put, read
 from labsupport.lessons.l14_order_system.pieces import write_new
+from labsupport.services.etcd_client import delete, put, read
 
 
 def publish(broker, *messages, confirm=True):

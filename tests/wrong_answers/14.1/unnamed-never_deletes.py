@@ -6,8 +6,8 @@ edited_answer(
     globals(),
     "base_answers/14.1/1.py",
     (
-        "from labsupport.lessons.l08_stores.etcd import delete, read",
-        "from labsupport.lessons.l08_stores.etcd import read",
+        "from labsupport.services.etcd_client import delete, read",
+        "from labsupport.services.etcd_client import read",
     ),
     ("            delete(store, key)\n", ""),
 )
