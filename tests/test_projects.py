@@ -70,7 +70,7 @@ def test_a_learner_creates_the_file_and_checks_it_in_a_terminal(project):
     assert (unsolved.returncode, unsolved.stdout.split()[:3]) == (1, ["NOT", "STARTED", "50.1"])
 
     (project / FILE).write_text(WRONG)
-    failed = run_check("50.2", FILE, "--html", "result.html")
+    failed = run_check("50.2", FILE, "--report", "result.html")
     assert (failed.returncode, failed.stdout.split()[:2]) == (1, ["FAIL", "50.2"])
     assert "<svg" in (project / "result.html").read_text()
     assert "data-run=" in (project / "result.html").read_text()

@@ -269,13 +269,6 @@ def test_an_undocumented_import_is_detected(source, name):
     assert undocumented_imports(source) == [name]
 
 
-def test_the_earlier_import_paths_still_work():
-    from labsupport.node.history import Outcome, Verdict
-    from labsupport.services.thrift import load
-
-    assert (Outcome, Verdict, load) == (labsupport.Outcome, labsupport.Verdict, labsupport.load_thrift)
-
-
 def stored_pages(docs: Path = ROOT / "docs") -> dict[str, str]:
     paths = [docs / pages.INDEX, *(docs / pages.FOLDER).glob("*.md")]
     return {str(path.relative_to(docs)): path.read_text("utf-8") for path in paths}

@@ -88,7 +88,7 @@ class _Lane(threading.Thread):
         self.answer.children = []
         self.answer.interrupted = threading.Event()
         self.answer.launch = launch
-        self.own_run = Run(run.exercise, run.seed, True, self.answer.interrupted, run.lend)
+        self.own_run = Run(run.exercise, run.seed, self.answer.interrupted, run.lend)
         self.own_run.record_goals = run.record_goals  # type: ignore[method-assign]
         self._main_run = run
         self._play = play

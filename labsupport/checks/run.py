@@ -147,7 +147,6 @@ class Run:
     Args:
         exercise: The exercise that is being checked.
         seed: The seed of `random`, from which the check generates its inputs.
-        full: Has no effect. The attribute is always True.
         interrupted: An event that is set when the learner interrupts the check.
         lend: Takes a service class such as `RabbitMQ`, and returns a context manager for a running server. The server
             may be reused for later checks, so each check should work in a namespace of its own.
@@ -167,7 +166,6 @@ class Run:
         self,
         exercise: Exercise,
         seed: int,
-        full: bool,
         interrupted: threading.Event,
         lend: Lend,
         interactive: bool = False,
@@ -177,7 +175,6 @@ class Run:
     ) -> None:
         self.exercise = exercise
         self.seed = seed
-        self.full = True
         self.lend = lend
         self.interactive = interactive
         self.only = only
@@ -325,7 +322,6 @@ def run_check(
     answer: Answer,
     *,
     seed: int,
-    full: bool = False,
     lend: Lend = lambda kind: kind().start(external=False),  # By default, each check starts its own servers.
     watch: Callable[[Mapping[str, str]], None] = lambda situations: None,
     interactive: bool = False,
@@ -339,7 +335,7 @@ def run_check(
     An error during the check is also returned as a verdict. No process is left running.
 
     Args:
-        exercise, seed, full, lend, interactive, only, once, search: See `Run`.
+        exercise, seed, lend, interactive, only, once, search: See `Run`.
         answer: The learner's code.
         watch: Is called periodically with a mapping from each test case's title to its progress, such as "passed".
         has_lines: Whether the record of a run on real servers includes the learner's lines and their variables.
@@ -347,7 +343,7 @@ def run_check(
     Raises:
         KeyboardInterrupt: The learner interrupted the check. Everything that it started has been stopped.
     """
-    run = Run(exercise, seed, full, answer.interrupted, lend, interactive, only, once, search)
+    run = Run(exercise, seed, answer.interrupted, lend, interactive, only, once, search)
     run.detail = Detail.LINES if has_lines else Detail.OUTPUT
     if answer.in_process:
         with contextlib.closing(answer):

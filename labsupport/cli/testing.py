@@ -51,7 +51,7 @@ def _paths_in(words: Sequence[str]) -> set[Path]:
 def add_options(add_tier: Callable[..., object], add: Callable[..., object]) -> None:
     """Declare the options with two functions like `add_argument`. The first gets those that exclude each other."""
     add_tier("--quick", action="store_true", help="only ruff, mypy, the layers and the fast tests; needs no server")
-    add_tier("--second", action="store_true", help="the rest of CI: all lessons and servers, browser, old releases")
+    add_tier("--second", action="store_true", help="the rest of CI: all lessons and servers, browser, stored data")
     add_tier("--all", action="store_true", help="both tiers and a sample of the long tests; resumable")
     add_tier("--changed", metavar="REF", help="the tests and stored answers that the changes since REF can affect")
     add("--seed", type=int, metavar="N", help="the sample that --all draws; by default, it depends on the code")

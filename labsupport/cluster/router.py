@@ -88,7 +88,6 @@ class Router(Parted, LoopThread):
         self.faults, self.seed = faults, seed
         self._spawn, self._recording, self.together = spawn, trace, together
         self._erase_disk = erase_disk
-        self.held = 0  # The number of messages that had to wait because their receiver was paused or starting.
         self.hosts: dict[str, NodeEnd] = {name: NodeEnd(name, self.write) for name in names}
         self.ends: dict[str, End] = {**self.hosts, **{name: ServiceEnd(name, seed, self.take) for name in SERVICES}}
         self.records: list[tuple] = []
@@ -219,7 +218,6 @@ class Router(Parted, LoopThread):
         elif target.paused or not (target.ready or _answers(envelope[4])):
             if len(target.backlog) < MOST_HELD:
                 target.backlog.append((way, envelope))
-                self.held += 1
             else:
                 self._lose(way, envelope, "too much is waiting")
         else:

@@ -23,7 +23,7 @@ def jupyter_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that Jupyter needs in the image and that `environment` lacks, and create their folders."""
     if not environment.get(locations.IMAGE_VENV_VARIABLE):
         return {}
-    variables = {"SHELL": "/bin/bash"}  # An image of 1.7.0 or earlier does not set this itself.
+    variables: dict[str, str] = {}
     folder = locations.COURSE / FOLDER
     if os.access(folder if folder.exists() else folder.parent, os.W_OK):  # Otherwise `lab` warns about the owner.
         variables["JUPYTERLAB_WORKSPACES_DIR"] = str(folder)

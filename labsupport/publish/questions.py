@@ -251,7 +251,7 @@ class _Trial:
         answer = Answer((), "source", b"", launch=self._forks.launch)
         with self._servers.for_check() as lend:
             try:
-                return trial(link, files, answer, Run(one, DEFAULT_SEED, True, answer.interrupted, lend))
+                return trial(link, files, answer, Run(one, DEFAULT_SEED, answer.interrupted, lend))
             except (Decided, TimeoutError) as error:
                 raise LearnerError(f"The solution of {one.id} could not be tested: {error}.", do="try again") from None
 

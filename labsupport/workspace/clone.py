@@ -10,12 +10,10 @@ commits therefore still count as new, and the next update or pull merges them ag
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import sys
 from collections.abc import Mapping
 
-from labsupport import formats
 from labsupport.errors import LearnerError, SetupError
 from labsupport.processes import orphans
 from labsupport.publish import edition, versions
@@ -84,32 +82,6 @@ def update(folder: Folder) -> None:
 
 def _show_progress(step: str) -> None:
     print(f"{step} ...", file=sys.stderr, flush=True)
-
-
-def finish_update(folder: Folder) -> None:
-    """Restore the definitions and the trust that an earlier release lost when it pulled this one.
-
-    In a clone, an update runs the code of the release that it replaces. Its backups show what each lesson had before.
-    """
-    for name in folder.record.applied:
-        saved = sorted(folder.path.glob(f"backups/*/{name}"), key=lambda path: path.stat().st_mtime)
-        current = folder.read(name)
-        if not saved or current is None or not name.endswith(".ipynb"):
-            continue
-        with folder.reporting_problems(name), contextlib.suppress(merge.Damaged):
-            old = saved[-1].read_bytes()
-            trust.carry(old, current)
-            notebook = merge.parse(current, name)
-            given = {cell for version in folder.known.get(name, {}).values() for cell in version.values()}
-            own = set(map(versions.cell_digest, notebook["cells"])) - given
-            cells, warnings = merge.with_restored_definitions(notebook["cells"], merge.parse(old, name)["cells"], own)
-            folder.notes += [f"{name}: {warning}" for warning in warnings]
-            if cells != notebook["cells"]:
-                merge.assign_ids(cells, course_cells=[])
-                backup = folder.replace(name, current, merge.dumps({**notebook, "cells": cells}))
-                folder.notes.append(f"{name}: restored definitions that your code uses. Backup: {backup}")
-    folder.record.version = formats.VERSION
-    folder.save_record()
 
 
 def resolve_conflicts(folder: Folder, lessons: Mapping[str, bytes]) -> None:

@@ -12,7 +12,7 @@ from labsupport.errors import LabError, LearnerError
 from labsupport.formats import version_numbers
 from labsupport.publish import conversion, edition
 from labsupport.workspace import carry_over, clone, contents, download, in_place
-from labsupport.workspace.folder import Folder, Record, opened
+from labsupport.workspace.folder import Folder, opened
 from labsupport.workspace.repository import Repository, is_clone
 
 DOCKER_UPDATE_ZIP = "docker compose run --rm lab python3 -m labsupport update course.zip"
@@ -32,14 +32,11 @@ def folder_for_lab() -> Path:
                 do=f"run the command in another directory, or add the lessons to it with `labsupport init {path.name}`",
             )
         _create(path)
-    else:
+    elif not locations.is_checkout(path):
         try:
-            if locations.is_checkout(path):
-                _finish_earlier_update(path)
-            else:
-                with opened(path) as folder:
-                    _update_from_package(folder)
-                _report(folder)
+            with opened(path) as folder:
+                _update_from_package(folder)
+            _report(folder)
         except LabError as error:  # The old lessons still work, so a failed update must not lock the learner out.
             print(error, file=sys.stderr)
     return path
@@ -63,8 +60,6 @@ def update(arguments: argparse.Namespace) -> int:
     if arguments.edition:
         new = download.read(path / arguments.edition if locations.IN_COMPOSE else arguments.edition)
         in_place.require_applicable(new, path)
-    if locations.is_checkout(path):
-        _finish_earlier_update(path)
     with opened(path) as folder:
         if new is not None:
             in_place.update(folder, new)
@@ -97,13 +92,6 @@ def update(arguments: argparse.Namespace) -> int:
     if not (folder.changed or folder.notes or folder.problems):
         print("The lessons are up to date.")
     return _report(folder)
-
-
-def _finish_earlier_update(path: Path) -> None:
-    if version_numbers(Record.load(path).version) < version_numbers(formats.VERSION):
-        with opened(path) as folder:
-            clone.finish_update(folder)
-        _report(folder)
 
 
 def _create(path: Path) -> int:

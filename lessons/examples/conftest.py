@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from labsupport.testing.fault_lab import FaultLab
-from labsupport.testing.program import TIMEOUT_S as TIMEOUT_S
 from labsupport.testing.program import Program
 
 

@@ -69,7 +69,7 @@ def in_one_process_s(exercise: Exercise, source: str) -> float:
         path.write_text(source, "utf-8")
         kinds = dict(zip(exercise.takes, AnswerFile(path).objects(exercise.takes), strict=True))
         check = exercise._checker
-        run = Run(exercise, SEED, True, threading.Event(), lend=contextlib.nullcontext)
+        run = Run(exercise, SEED, threading.Event(), lend=contextlib.nullcontext)
         before_s = time.process_time()
         check._play_all(kinds, run, check._plan(run))
         return time.process_time() - before_s

@@ -20,7 +20,7 @@ from labsupport.checks.rabbitmq import QueueConsumer
 from labsupport.checks.run import Run
 from labsupport.lessons.l12_work_queues.checks.crash_safe_worker import Sums
 from labsupport.lessons.l13_task_frameworks.checks.booking import Invoices
-from labsupport.lessons.l14_order_system.night import night
+from labsupport.lessons.l14_order_system.fault_injection import run_with_faults
 from labsupport.lessons.l14_order_system.shop import Shop
 from labsupport.observe.wiretap import tap
 from labsupport.services import Etcd, RabbitMQ
@@ -40,7 +40,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     for exercise, given, solution in solutions():
         if exercise.id in STAGES and exercise.id.startswith(part):
             answer = Answer(exercise.takes, "source", (given + solution).encode(), "solution.py")
-            with STAGES[exercise.id](answer, Run(exercise, 1, False, threading.Event(), lambda kind: kind())) as stage:
+            with STAGES[exercise.id](answer, Run(exercise, 1, threading.Event(), lambda kind: kind())) as stage:
                 stage.begin()
                 wrong = (_kill_during_payments if isinstance(stage, Shop) else _kill_workers)(stage, kills)
                 answer.close()
@@ -84,7 +84,7 @@ def _kill_during_payments(shop: Shop, kills: int) -> list[str]:
         time.sleep(random.uniform(0, 0.3))
         random.choice(list(shop.processes.values())).kill()
         shop.supervise()
-    return [order for order, answer in shop.customers.items() if shop.broken(order) or not answer.result()]
+    return [order for order, answer in shop.customers.items() if shop.audit(order) or not answer.result()]
 
 
 def _nights(source: str, count: int) -> int:
@@ -95,6 +95,6 @@ def _nights(source: str, count: int) -> int:
     broken = 0
     with Etcd(nodes=3) as store, RabbitMQ() as broker, contextlib.redirect_stdout(sys.stderr):
         for seed in range(count):
-            found = night(store, broker, namespace["pay"], namespace["relay"], namespace["lead"], seed=seed).broken
-            broken += any(found.values())
+            report = run_with_faults(store, broker, namespace["pay"], namespace["relay"], namespace["lead"], seed=seed)
+            broken += any(report.violations.values())
     return broken

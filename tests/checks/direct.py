@@ -32,7 +32,7 @@ def trials(name: str, source: str, seed: int, *, factor: int = RUNS_FACTOR) -> I
     if "RaftNode" in kinds:
         kinds = variants_of(kinds["RaftNode"])
     check = exercise._checker
-    run = Run(exercise, seed, True, threading.Event(), lend=contextlib.nullcontext)
+    run = Run(exercise, seed, threading.Event(), lend=contextlib.nullcontext)
     for title, seeds in check._seeds(run, check.runs * factor, run.random).items():
         for run_seed in seeds:
             trial = check(kinds, title, run_seed, run)

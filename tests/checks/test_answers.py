@@ -43,8 +43,6 @@ from tests.judging import (
 from tests.lessons.costly_sittings import exercises_of_costly_sittings
 from tests.lessons.edited_solution import full_source
 from tests.observe import forwarding
-from tests.releases.answers import distinct_answers
-from tests.releases.stored import files_of
 
 judge = judging.judge
 observed = forwarding.observed
@@ -127,26 +125,14 @@ class TestAnAnswerThatIsUnfitForProduction:
         assert is_right(verdict, None), VerdictCard(verdict).text()
 
 
-def assert_solution_passes(name: str, folder: pathlib.Path, judge: Judge) -> None:
-    exercise = catalogue.find(name)
-    notebook = (folder / f"{catalogue.lesson(name[:2]).notebook}.ipynb").read_bytes()
-    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
-    assert is_right(verdict, None), VerdictCard(verdict).text()
-
-
-@pytest.mark.parametrize(
-    ("name", "release"),
-    [pytest.param(name, release, marks=pytest.mark.xdist_group(name)) for name, release in distinct_answers()],
-)
-def test_the_solution_of_an_earlier_release_passes(name, release, judge):
-    assert_solution_passes(name, files_of(release), judge)
-
-
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.xdist_group(name)) for name in exercises_of_costly_sittings()]
 )
 def test_a_reference_solution_passes_if_only_a_long_test_runs_its_sitting(name, judge):
-    assert_solution_passes(name, catalogue.SOLUTIONS, judge)
+    exercise = catalogue.find(name)
+    notebook = (catalogue.SOLUTIONS / f"{catalogue.lesson(name[:2]).notebook}.ipynb").read_bytes()
+    verdict = once_known(lambda: judge.verdict(exercise, answer_in(notebook, exercise), seed=2))
+    assert is_right(verdict, None), VerdictCard(verdict).text()
 
 
 @pytest.mark.long

@@ -79,18 +79,18 @@ def test_a_case_that_held_no_message_gets_no_tick(tmp_path, body, state):
     assert (verdict.outcome, verdict.situations) == (Outcome.PASS, (("crash", state),))
 
 
-def inputs(seed, full):
-    return Inputs(Run(EXERCISE, seed, full, threading.Event(), lend=None))
+def inputs(seed):
+    return Inputs(Run(EXERCISE, seed, threading.Event(), lend=None))
 
 
-def test_the_inputs_are_the_same_for_a_learner_and_a_grader():
+def test_the_inputs_depend_only_on_the_seed():
     for seed in range(50):
-        assert inputs(seed, True).many("IDs", 20) == inputs(seed, False).many("IDs", 20) == 20
-        assert inputs(seed, True).several("keys", "abcd") == inputs(seed, False).several("keys", "abcd")
-        assert len(set(inputs(seed, True).several("keys", "abcd", quick=1))) >= 2
-        assert sorted(inputs(seed, True).several("keys", "ab", quick=1)) == ["a", "b"]
+        assert inputs(seed).many("IDs", 20) == 20
+        assert inputs(seed).several("keys", "abcd") == inputs(seed).several("keys", "abcd")
+        assert len(set(inputs(seed).several("keys", "abcd", quick=1))) >= 2
+        assert sorted(inputs(seed).several("keys", "ab", quick=1)) == ["a", "b"]
 
 
 def test_the_seeds_reach_every_interleaving_and_no_other_order():
-    found = {"".join(inputs(seed, True).interleaved("order", "ab", "XY")) for seed in range(80)}
+    found = {"".join(inputs(seed).interleaved("order", "ab", "XY")) for seed in range(80)}
     assert found == {"abXY", "aXbY", "aXYb", "XabY", "XaYb", "XYab"}

@@ -28,7 +28,7 @@ def test_an_exception_in_any_case_cites_a_sentence_that_the_learner_has_reached(
     cases = case_requirements(exercise)
     early = []
     for title in cases:
-        run = Run(exercise, 1, True, threading.Event(), lend=None)
+        run = Run(exercise, 1, threading.Event(), lend=None)
         assert title in run.each(cases)  # This passes the earlier cases, and leaves this one running.
         stages = staircase.results(run.results(Outcome.FAIL), Outcome.FAIL)
         verdict = Verdict(exercise.id, Outcome.FAIL, "", requirement=_broken_requirement(run, {}), stages=stages)

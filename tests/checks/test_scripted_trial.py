@@ -61,7 +61,7 @@ def played(script, **fields):
             self.world.observers.append(AtMostTwo(**fields))
             script(self)
 
-    run = Run(EXERCISE, 1, False, threading.Event(), lend=contextlib.nullcontext)
+    run = Run(EXERCISE, 1, threading.Event(), lend=contextlib.nullcontext)
     trial = Check({"Counter": Counter}, "a case", 1, run)
     trial.play_case()
     return trial

@@ -145,12 +145,6 @@ def test_the_help_of_grade_leads_with_the_options_of_the_first_week():
     assert used and set(listed[: len(used)]) == used
 
 
-def test_the_options_for_old_scripts_are_accepted_and_the_alias_is_not_listed():
-    check = commands()["check"]
-    assert check.parse_args(["17", "--full", "--html", "run.html"]).report.name == "run.html"
-    assert set(re.findall("--full|--html", check.format_help())) == {"--full"}
-
-
 def test_the_maelstrom_command_receives_its_arguments_unchanged(entered, monkeypatch):
     given = []
     monkeypatch.setattr(command, "main", lambda words: given.extend(words) or 0)

@@ -44,7 +44,7 @@ def test_a_planned_crash_can_erase_the_disk():
 
 
 def test_a_one_way_partition_lasts_until_calm_is_called(cluster):
-    cluster.partition(what={("n2", "n1")})
+    cluster.partition(groups={("n2", "n1")})
     assert cluster.cuts == {("n2", "n1")}
     cluster.client().ask("n1", {"type": "ask", "number": 4, "to": "n2"})
     losses = until(lambda: [event for event in cluster.trace().of_kind("lose") if event.label == "partition"])
@@ -57,15 +57,12 @@ def test_a_one_way_partition_lasts_until_calm_is_called(cluster):
 def test_a_client_sends_without_waiting_and_counts_late_responses(cluster):
     client = cluster.client()
     cluster.pause("n2")
-    held = cluster.counts["held"]
     client.send("n2", {"type": "tick", "number": 77})
     with pytest.raises(TimeoutError):
         client.rpc("n2", {"type": "count"}, timeout_s=0.01)
     cluster.resume("n2")
     until(lambda: client.late == 1, "the late response")
     assert 77 in count(cluster, "n2")["got"]
-    assert cluster.counts["held"] >= held + 2
-    assert cluster.counts["clients"]["unique"] == cluster.counts["clients"]["sent"]
 
 
 def test_the_history_contains_the_operations_that_clients_recorded(cluster):

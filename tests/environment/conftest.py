@@ -26,7 +26,6 @@ PARTS = (
     "__main__.py",
     "build.py",
     "cli",
-    "compat",
     "environment",
     "errors.py",
     "files.py",

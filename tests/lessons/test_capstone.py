@@ -11,11 +11,8 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.l14_order_system import live_shop
 from tests.checks.own_exercises import once_known
 from tests.climbing import answer_with
-from tests.judging import answer_in
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.test_tour_live import meddle, restart_everything
-from tests.releases.stored import files_of
-from tests.releases.test_updated_answers import update
 from tests.waiting import until
 
 EXERCISE = catalogue.find("14.1")
@@ -36,19 +33,6 @@ def test_the_lessons_publisher_loses_an_event():
     answer = answer_with(EXERCISE, BORROWER.replace("PUBLISHER", "send_event"))
     verdict = once_known(lambda: run_check(EXERCISE, answer, seed=1))
     assert (verdict.stages_done, verdict.misconception) == (3, "marked_before_confirmed"), verdict
-
-
-@pytest.mark.parametrize("is_updated", [True, pytest.param(False, marks=pytest.mark.long)])
-def test_an_answer_that_calls_the_publisher_of_1_5_0_still_passes(is_updated, tmp_path):
-    released = nbformat.read(files_of("6d70f25b") / "14_order_system.ipynb", 4)
-    next(cell for cell in released.cells if cell.id == "x-14-1").source = BORROWER.replace("PUBLISHER", "publish_event")
-    path = tmp_path / "6d70f25b" / "14_order_system.ipynb"
-    path.parent.mkdir()
-    nbformat.write(released, path)
-    if is_updated:
-        path = update(path, tmp_path / "work")
-    verdict = once_known(lambda: run_check(EXERCISE, answer_in(path.read_bytes(), EXERCISE), seed=1))
-    assert verdict, verdict
 
 
 @pytest.mark.parametrize("seed", range(5))

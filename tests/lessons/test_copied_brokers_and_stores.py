@@ -15,7 +15,6 @@ import pytest
 import redis
 
 from labsupport import CeleryWorkers, Etcd, Proxy, RabbitMQ, Redis
-from labsupport.lessons.l09_leader_election import leases
 from labsupport.lessons.l14_order_system.pieces import write_new
 from labsupport.services import etcd_client as etcd
 from tests.lessons.copied import cell
@@ -244,7 +243,7 @@ def test_both_candidates_survive_failovers_of_etcd():
 
     def wait_for_a_new_schedule(url):
         now = time.monotonic()
-        until(lambda: float(leases.get(url, "schedule") or 0) > now, errors=(OSError,))
+        until(lambda: float(etcd.get(url, "schedule") or 0) > now, errors=(OSError,))
 
     with Etcd(nodes=3).start(external=False) as cluster, ThreadPoolExecutor() as threads:
         lead = executed("09", "x-09-2")["lead"]

@@ -11,8 +11,7 @@ from concurrent.futures import Future
 import pytest
 
 from labsupport import Etcd, LearnerError, Nats, RabbitMQ, Redis, ServiceError, World
-from labsupport.lessons.l06_rabbitmq.comparison import compare, compare_brokers
-from labsupport.lessons.l09_leader_election import leases
+from labsupport.lessons.l06_rabbitmq.comparison import compare_brokers
 from labsupport.lessons.l09_leader_election.frozen import Leaders
 from labsupport.lessons.l10_raft.log import Log
 from labsupport.lessons.l10_raft.yours import your_raft
@@ -61,14 +60,14 @@ def server():
         (lambda url: next(etcd.changes(url, "a/", idle_timeout_s=0)), "must be a positive number"),
         (lambda url: next(etcd.changes(url, "")), "prefix is an empty string"),
         (lambda url: next(etcd.changes(url, "a/", ({}, 3))), "revision must be an integer"),
-        (lambda url: leases.grant(url, 0.5), "TTL must be an integer"),
-        (lambda url: leases.keep_alive(url, "leader"), "lease must be an integer"),
-        (lambda url: leases.revoke(url, leases.grant), "lease must be an integer"),
-        (lambda url: leases.create(url, "leader", 17, "ann"), "value must be a string"),
-        (lambda url: leases.create(url, "leader", "ann", "lease"), "lease must be an integer"),
-        (lambda url: leases.get(url, None), "key must be a string"),
-        (lambda url: leases.put_if_leader(url, "key", "value", 2, "leader"), "leader key must be a string"),
-        (lambda url: leases.put_if(url, "key", "value", "leader", "ann"), "fencing token must be an integer"),
+        (lambda url: etcd.grant(url, 0.5), "TTL must be an integer"),
+        (lambda url: etcd.keep_alive(url, "leader"), "lease must be an integer"),
+        (lambda url: etcd.revoke(url, etcd.grant), "lease must be an integer"),
+        (lambda url: etcd.create(url, "leader", 17, "ann"), "value must be a string"),
+        (lambda url: etcd.create(url, "leader", "ann", "lease"), "lease must be an integer"),
+        (lambda url: etcd.get(url, None), "key must be a string"),
+        (lambda url: etcd.put_if_leader(url, "key", "value", 2, "leader"), "leader key must be a string"),
+        (lambda url: etcd.put_if_leader(url, "key", "value", "leader", "ann"), "fencing token must be an integer"),
         (lambda url: write_new(url, {"orders/1", "paid"}), "needs a dictionary"),
         (lambda url: write_new(url, {"outbox/1": {"order": 1}}), "value of the key 'outbox/1' must be a string"),
         (lambda url: lead(url, 1, str), "name must be a string"),
@@ -88,11 +87,11 @@ def test_an_unreachable_etcd_is_still_an_os_error(url):
 
 
 def test_etcd_still_accepts_none_and_strings_of_digits_as_integers(server):
-    lease = leases.grant(server.url, "600")
-    assert leases.keep_alive(server.url, str(lease))
-    assert not leases.keep_alive(server.url, None)
-    assert leases.create(server.url, "without a lease", "", None)
-    assert leases.get(server.url, "without a lease") == ""
+    lease = etcd.grant(server.url, "600")
+    assert etcd.keep_alive(server.url, str(lease))
+    assert not etcd.keep_alive(server.url, None)
+    assert etcd.create(server.url, "without a lease", "", None)
+    assert etcd.get(server.url, "without a lease") == ""
 
 
 def test_a_work_function_without_a_result_is_explained(server):
@@ -119,9 +118,9 @@ def test_an_invalid_broker_comparison_is_explained(services, failure, expected):
         compare_brokers(services, failure)
 
 
-def test_a_comparison_accepts_a_released_failure_name_and_one_node_but_needs_a_running_broker():
+def test_a_comparison_accepts_one_node_but_needs_a_running_broker():
     with pytest.raises(ServiceError, match="has not been started"):
-        compare({Nats()}, "a consumer with a message in hand")
+        compare_brokers({Nats()}, "consumer crash")
 
 
 def fault_injection_arguments(**changed):

@@ -1,4 +1,4 @@
-"""A fault-injection report names the violated invariants and their remedies, and its released names still work."""
+"""A fault-injection report names the violated invariants and their remedies."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from concurrent.futures import Future
 
 import pytest
 
-from labsupport.lessons.l14_order_system import night, shop
 from labsupport.lessons.l14_order_system.fault_injection import FaultReport, OrderOutcome, _inject_and_audit
 from labsupport.lessons.l14_order_system.shop import INVARIANTS, PACKED
 from labsupport.services import Etcd
@@ -40,18 +39,3 @@ def test_an_interrupted_run_restarts_the_etcd_node_that_it_killed():
         with pytest.raises(KeyboardInterrupt):
             _inject_and_audit(fake_shop, None, store, (), orders=0)
         assert [node.state for node in store.nodes] == ["running"] * 3
-
-
-def test_night_returns_the_report_with_its_released_names(monkeypatch):
-    report = FaultReport([LOST, DONE], 1.5)
-    monkeypatch.setattr(night, "run_with_faults", lambda *args, **kwargs: report)
-    released = night.night(None, None, None, None, None, seed=1, faults=(shop.FRONT_DIES,))
-    assert [sentence for sentence, count in released.broken.items() if count] == ["every order that is paid is packed"]
-    assert len(released.broken) == len(shop.RULES)
-    assert [(fate.what, fate.broken) for fate in released.fates] == [(LOST.fault, PACKED), (DONE.fault, None)]
-    assert released.waited_s == 1.5
-    assert released.text() == report.text()
-
-
-def test_a_fault_may_still_call_the_api_service_the_front():
-    assert shop.Fault("a crash", ("front", "packer"), ("command",), True).who == ("api", "packer")

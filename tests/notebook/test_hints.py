@@ -104,13 +104,10 @@ def test_three_hints_in_an_old_record_open_only_their_own_stage(stored, stage):
         assert cells.hint("01.1").rung == (2 if done == stage else 1)
 
 
-def test_a_program_can_still_ask_for_three_hints():
-    shown = cells.hint("01.1", 3)
-    assert shown.rung == len(shown.hints) == len(DETECTOR.hints) == 3
-    assert hints_in(shown.html()) == TEXTS[:2] and not shown.solution
-    assert dataclasses.replace(DETECTOR, points=1)._ladder(0) == DETECTOR._ladder(0)
+def test_a_particular_hint_can_be_requested_if_the_stage_has_it():
+    assert hints_in(cells.hint("01.1", 2).html()) == TEXTS[:2]
     with pytest.raises(LearnerError, match="from 1 to 2"):
-        cells.hint("01.1", 4)
+        cells.hint("01.1", 3)
 
 
 @pytest.mark.parametrize(

@@ -111,17 +111,6 @@ def test_the_course_continues_where_the_learner_stopped(history, following, page
     assert progress.way_back(given.lessons())[0] == page
 
 
-def test_the_released_keys_report_the_tour_and_the_first_stages(monkeypatch, tmp_path):
-    monkeypatch.setenv(record.ENVIRONMENT, str(tmp_path / "progress.jsonl"))
-    assert progress.standing()["on_first_pass"]
-    record.add("check", exercise="00.1", outcome="pass")
-    record.add("check", exercise="02.1", outcome="fail", stages_done=1)
-    record.add("check", exercise="04.1", outcome="fail", stages_done=0)
-    found = progress.standing()
-    assert [one for one, is_begun in found["first_pass"].items() if is_begun] == ["00.1", "02.1"]
-    assert not found["on_first_pass"]
-
-
 def test_a_withheld_lesson_is_neither_opened_nor_linked(written, monkeypatch, tmp_path):
     record.add("check", exercise="00.2", outcome="pass")
     assert progress.way_back(tmp_path)[0] == ""

@@ -139,12 +139,6 @@ def test_a_part_of_a_check_is_not_recorded_as_a_pass(run):
     assert not record.entries("check")
 
 
-def test_the_flag_full_is_accepted_but_changes_nothing(run):
-    status, output = run("check 00.9 FILE", "False")
-    assert status == 0 and "--full" not in output
-    assert run("check 00.9 FILE --full") == (status, output)
-
-
 def test_a_passed_milestone_offers_a_search(run, monkeypatch):
     monkeypatch.setattr(attempt, "is_milestone", lambda exercise: True)
     assert offered(run("check 00.9 FILE", "False")[1], "--search").endswith("--search 5")

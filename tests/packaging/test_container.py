@@ -154,10 +154,10 @@ def test_an_update_in_another_container_leaves_the_earlier_files_to_lab_and_then
 
 def test_jupyters_folders_stay_outside_the_image_and_if_they_are_chosen_or_cannot_be_moved(in_image, monkeypatch):
     assert container.jupyter_variables({}) == {}
-    chosen = container.jupyter_variables(in_image | {"JUPYTER_DATA_DIR": "/data", "SHELL": "/bin/sh"})
+    chosen = container.jupyter_variables(in_image | {"JUPYTER_DATA_DIR": "/data"})
     assert set(chosen) == {"JUPYTER_CONFIG_DIR", "JUPYTERLAB_WORKSPACES_DIR"}
     monkeypatch.setattr(os, "access", lambda path, mode: False)
-    assert container.jupyter_variables(in_image) == {"SHELL": "/bin/bash"}
+    assert container.jupyter_variables(in_image) == {}
     assert "SHELL=/bin/bash" in arguments_of("ENV")[-1]
 
 

@@ -80,7 +80,7 @@ class Quiz:
 
     def plan(self, question):
         answer = Answer((), "source", b"", launch=self.forks.launch)
-        run = Run(question, 1, True, answer.interrupted, lend=lambda kind: kind().start(external=False))
+        run = Run(question, 1, answer.interrupted, lend=lambda kind: kind().start(external=False))
         return planning.planned(self.solved.visible[question.id], {}, answer, run)
 
     def check(self, cells, has_ids):

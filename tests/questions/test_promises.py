@@ -9,7 +9,7 @@ from testbook import testbook
 from labsupport.observe.child import process
 from labsupport.publish import conversion, questions
 from labsupport.questions import trying
-from labsupport.questions.question import FILE_NAME, released
+from labsupport.questions.question import released
 from labsupport.questions.script import Work
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, labsupport, save, solution
 from tests.questions.marking import Quiz
@@ -184,20 +184,6 @@ def test_a_failure_names_an_earlier_test_that_failed_on_the_same_data(tmp_path, 
     work = [Work(quiz.cells[index]["id"], one) for index, one in zip(quiz.answers, [UNSOLVED, last], strict=True)]
     verdict = quiz._judged(quiz.questions[1], work, True)
     assert not verdict and ("The tests of 60.1 ran first" in verdict.summary) == is_named
-
-
-def test_a_handout_without_earlier_tests_is_graded_as_its_learners_check_it(tmp_path, forks):
-    quiz = Quiz(tmp_path, HELD, forks)
-    cells = quiz.filled(UNSOLVED, ACQUIRE)
-    assert quiz.grade(cells) == [0, 0]
-    stored = json.loads(quiz.solved.public.text())
-    for one in stored["questions"]:
-        one["script"][5] = []  # Release 1.7.0 stored its slow statements in the place of the seed.
-    folder = quiz.questions[0].folder
-    folder.mkdir(parents=True)
-    (folder / FILE_NAME).write_text(json.dumps(stored))
-    quiz.questions = released(folder).questions
-    assert quiz.grade(cells) == [0, 1]
 
 
 def test_earlier_tests_that_only_the_visible_tests_cannot_follow_still_run_before_the_hidden_ones(tmp_path, forks):

@@ -1,4 +1,4 @@
-"""Run and grade the solved notebooks of an earlier release against the current package."""
+"""Run and grade the solved notebooks of a release against the current package."""
 
 from __future__ import annotations
 

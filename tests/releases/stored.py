@@ -6,19 +6,17 @@ To add a release:
 1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, tour/, and idl/ if that has changed.
    Leave out a notebook that an earlier archive holds byte for byte, and map its name to that release in unchanged.json.
    If the format of a working folder has changed, add working_folder/, with answers but without its images and wheel.
-2. Beside it, add points.json (the points of each exercise), misconceptions.json (their IDs) and case_titles.json (the
-   titles that `replay` accepts). Leave out whatever an earlier release already stores, except for the points.
-3. Add interface.json, with the names and commands that are new or have new members, parameters or flags.
-   test_interface.py describes the format and finds the file by itself. Add new keys of --json to json_keys.json.
-4. Add the release to the lists in test_solved_notebooks.py, answers.py, test_updated_answers.py and
-   test_updated_lessons.py.
-5. Run ``python -m tests.releases.fingerprints``, so that the similarity search ignores the code that the release gave
+2. Beside it, add points.json (the points of each exercise) and misconceptions.json (their IDs). Leave out the IDs that
+   an earlier release already stores. Add new keys of --json to json_keys.json.
+3. Add the release to `RELEASES` below, and to the lists in test_solved_notebooks.py, test_updated_answers.py and
+   test_updated_lessons.py. Move documented_names.json to its folder, and make it list the release's documented names.
+4. Run ``python -m tests.releases.fingerprints``, so that the similarity search ignores the code that the release gave
    out. Run ``python -m labsupport.publish.versions PATH`` with the path of the release's copy, so that `update` and the
    grader recognize its lessons.
-6. If a stored format changed, raise its number in labsupport/formats.py, and add a file written in the new format. A
+5. If a stored format changed, raise its number in labsupport/formats.py, and add a file written in the new format. A
    results folder goes into the archive, and tests/grading/test_formats.py lists it. test_progress_record.py lists
    progress files.
-7. Add its upgrade steps to docs/upgrading.md, and run ``python3 -m labsupport test tests/releases``.
+6. Add its upgrade steps to docs/upgrading.md, and run ``python3 -m labsupport test tests/releases``.
 """
 
 from __future__ import annotations
@@ -28,11 +26,39 @@ import json
 import pathlib
 import shutil
 import tarfile
+from typing import NamedTuple
 
 from labsupport.processes import orphans
 
 FOLDER = pathlib.Path(__file__).parent
 ARCHIVE = "files.tar.xz"
+
+
+class Release(NamedTuple):
+    """A release, with the numbers of the formats that it wrote."""
+
+    name: str
+    commit: str
+    notebook_format: int
+    results_format: int
+    progress_format: int
+
+
+RELEASES = (
+    Release("Preview 1", "6e69fdb", 1, 1, 1),
+    Release("Preview 2", "998f4f2", 2, 2, 1),
+    Release("1.0.0", "aa70063", 3, 3, 2),
+    Release("1.1.0", "090d672", 3, 4, 2),
+    Release("1.2.0", "308d9e2d", 3, 5, 2),
+    Release("1.3.0", "57ba8c3f", 3, 5, 2),
+    Release("1.4.0", "26eb0237", 3, 6, 2),
+    Release("1.5.0", "6d70f25b", 3, 6, 2),
+    Release("1.6.0", "e0ac5953", 3, 6, 2),
+    Release("1.7.0", "b34085e9", 3, 6, 2),
+    Release("1.8.0", "199ea30b", 3, 6, 2),
+    Release("1.9.0", "e7fed467", 3, 6, 2),
+)
+LAST_RELEASE = RELEASES[-1].commit
 
 
 @functools.cache

@@ -14,9 +14,9 @@ import sys
 import labsupport
 from labsupport import cli
 from labsupport.environment import ROOT
-from tests.releases.stored import FOLDER
+from tests.releases.stored import FOLDER, LAST_RELEASE
 
-DOCUMENTED = json.loads((FOLDER / "e7fed467" / "documented_names.json").read_text("utf-8"))
+DOCUMENTED = json.loads((FOLDER / LAST_RELEASE / "documented_names.json").read_text("utf-8"))
 ABSENT = object()
 
 

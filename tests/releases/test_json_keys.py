@@ -1,4 +1,4 @@
-"""Every key that a release printed with ``--json`` is still printed.
+"""Every current key that a release printed with ``--json`` is still printed.
 
 `json_keys.json` has the keys that the releases' own code produced. The keys of `doctor` are pinned by its own tests.
 """

@@ -8,7 +8,7 @@ from labsupport.environment import ROOT
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.later_requirements import apply_exemption, with_exemption
-from labsupport.node.history import Outcome, Verdict
+from labsupport.node.verdict import Outcome, Verdict
 from tests.releases.stored import files_of
 
 EXCUSED = Assembled("03.3", excused="first_failure_sticks")

@@ -1,7 +1,7 @@
-"""The solved notebooks of the releases since 998f4f2 still run against the current package and keep their marks.
+"""The solved notebooks of every release can be read, and those of the last release still run and get full marks.
 
 The files in the folders of those names are copies from the releases. Never edit them: they stand for learners' work.
-A folder omits what an earlier one holds: unchanged files, case titles and misconception IDs.
+A folder omits what an earlier one holds: unchanged files and misconception IDs.
 """
 
 from __future__ import annotations
@@ -12,8 +12,9 @@ import shutil
 import nbformat
 import pytest
 
-from labsupport.checks.run import first_titles
 from labsupport.grading.assembly import similarity
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.assembly.notebooks import read
 from labsupport.lessons import catalogue
 from labsupport.publish import versions
 from labsupport.workspace import merge
@@ -21,9 +22,10 @@ from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.fingerprints import released_runs
 from tests.releases.notebooks import each_notebook, errors_outside_checks, marks_of
-from tests.releases.stored import FOLDER, files_of, label_of, name_of, release_of, tour_of
+from tests.releases.stored import FOLDER, LAST_RELEASE, files_of, label_of, name_of, release_of, tour_of
 
 TOTAL_POINTS = {
+    "6e69fdb": 64,
     "998f4f2": 173,
     "aa70063": 264,
     "090d672": 306,
@@ -36,7 +38,8 @@ TOTAL_POINTS = {
     "199ea30b": 306,
     "e7fed467": 306,
 }
-NOTEBOOKS = [path for release in TOTAL_POINTS for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
+# The cells of the first release have other IDs.
+NOTEBOOKS = [path for release in [*TOTAL_POINTS][1:] for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]
 PRIMERS = [path for release in TOTAL_POINTS for path in files_of(release).glob("primer.ipynb")]
 TOURS = [path for release in TOTAL_POINTS for path in tour_of(release)]
 
@@ -100,24 +103,27 @@ def test_an_update_keeps_what_a_learner_typed_into_a_cut_cell(path):
     assert merge.merge(old, new, base).data.count(b"# My note") == len(cut)
 
 
-@pytest.mark.parametrize("release", ["998f4f2", "aa70063", "090d672", "308d9e2d", "26eb0237"])
-def test_replay_still_knows_every_case_title_of_the_release(release):
-    for exercise, titles in recorded(release, "case_titles").items():
-        known = first_titles(catalogue.find(exercise)._checker)
-        assert set(titles) <= {*known, *known.values()}, exercise
+@every_release
+def test_the_grader_finds_every_answer_in_the_notebooks_of_the_release(release):
+    found = set()
+    for path in files_of(release).glob("[0-9]*.ipynb"):
+        cells, _ = read(path.read_bytes())
+        answers = Pristine.of(catalogue.lesson(path.name[:2])).assemble(cells)
+        found.update(answer.exercise for answer in answers if answer.is_begun)
+    assert found >= recorded(release, "points").keys()
 
 
 def test_the_similarity_search_knows_the_code_that_the_release_gave_out():
     assert json.loads(similarity.RELEASED_RUNS.read_text("utf-8")) == released_runs()
 
 
-@each_notebook([*NOTEBOOKS, *PRIMERS], by_default=("998f4f2/02", "aa70063/00"))
+@each_notebook(sorted(files_of(LAST_RELEASE).glob("*.ipynb")), by_default=())
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_runs_without_errors(path, tmp_path):
     assert errors_outside_checks(path, tmp_path) == []
 
 
-@each_notebook(TOURS, by_default=("e0ac5953/tour/3",))
+@each_notebook(tour_of(LAST_RELEASE), by_default=())
 @pytest.mark.usefixtures("scratch")
 def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_path):
     shutil.copytree(ROOT / "lessons" / "idl", tmp_path / "lessons" / "idl")
@@ -129,31 +135,6 @@ def test_a_released_notebook_of_the_tour_runs_and_passes_its_check(path, tmp_pat
     assert list(verdicts(cells).values()) == ["pass"]
 
 
-# In the second tier, tests/checks/test_answers.py judges every solution that differs from the newer ones. So the
-# grader gets only one notebook of each release, and each lesson's oldest notebook, which differs most from today's.
-ONE_OF_EACH_RELEASE = (
-    "e7fed467/00",
-    "199ea30b/00",
-    "b34085e9/00",
-    "e0ac5953/00",
-    "6d70f25b/00",
-    "26eb0237/00",
-    "57ba8c3f/00",
-    "308d9e2d/00",
-    "090d672/04",
-    "aa70063/00",
-    "998f4f2/00",
-)
-OLDEST = {path.name: path for path in reversed(NOTEBOOKS)}.values()
-GRADED = [path for path in NOTEBOOKS if path in OLDEST or f"{path.parent.name}/{path.name[:2]}" in ONE_OF_EACH_RELEASE]
-
-
-@each_notebook(GRADED, by_default=ONE_OF_EACH_RELEASE)
+@each_notebook(sorted(files_of(LAST_RELEASE).glob("[0-9]*.ipynb")), by_default=(f"{LAST_RELEASE}/00",))
 def test_a_released_notebook_gets_full_marks(path, tmp_path):
     assert_full_marks(path, path.parent.name, path.name[:2], tmp_path)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(("lesson", "name"), [("17", "raft.py"), ("18", "sharded_store.py")])
-def test_a_released_project_file_gets_full_marks(lesson, name, tmp_path):
-    assert_full_marks(FOLDER / "aa70063" / "projects" / name, "aa70063", lesson, tmp_path)

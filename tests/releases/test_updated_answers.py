@@ -1,4 +1,4 @@
-"""After `update`, the answers in the solved notebooks of the releases since 1.1.0 work in their new places."""
+"""After `update`, the solved answers of the releases since 1.1.0 are intact, and those of the last one still run."""
 
 from __future__ import annotations
 
@@ -14,9 +14,8 @@ from labsupport.publish import conversion
 from labsupport.workspace import corrections, folder, merge
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
-from tests.lessons.rerun import opened_lesson
 from tests.lessons.shown import complaints, verdicts
-from tests.releases.stored import files_of, label_of, name_of, release_of, solved_notebooks, tour_of
+from tests.releases.stored import LAST_RELEASE, files_of, label_of, name_of, release_of, solved_notebooks, tour_of
 
 RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "b34085e9", "199ea30b", "e7fed467")
 SOLVED = [path for release in RELEASES for path in solved_notebooks(release)]
@@ -145,7 +144,7 @@ def test_the_reworded_starters_since_1_4_0_get_no_note(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.usefixtures("scratch")
-@every_notebook
+@pytest.mark.parametrize("solved", solved_notebooks(LAST_RELEASE), ids=label_of)
 def test_an_updated_notebook_runs_and_passes_its_checks(solved, tmp_path):
     shutil.copytree(given.lessons(), tmp_path / "lessons", ignore=shutil.ignore_patterns(".*", "*.ipynb"))
     path = update(solved, tmp_path)
@@ -154,25 +153,3 @@ def test_an_updated_notebook_runs_and_passes_its_checks(solved, tmp_path):
     cells = [cell for cell in book.nb.cells if cell.cell_type == "code"]
     assert complaints(cells) == []
     assert list(verdicts(cells).values()) == ["pass"] * len(tagged(nbformat.read(solved, 4).cells, "check"))
-
-
-@pytest.mark.long
-@pytest.mark.usefixtures("scratch")
-@pytest.mark.parametrize(
-    ("name", "cell_id", "source", "expected"),
-    [
-        (
-            "13_task_frameworks",
-            "retry-run",
-            "with own_workers(mail):\n    print(mail.send_email.delay(0).get(timeout=60))",
-            "sent on attempt 1",
-        ),
-        ("14_order_system", "first-order", 'read(etcd.url, "orders/")', "'orders/order-1': 'paid'"),
-    ],
-    ids=["13", "14"],
-)
-def test_the_names_in_an_added_cell_keep_their_meaning(name, cell_id, source, expected, tmp_path):
-    path = update(files_of("57ba8c3f") / f"{name}.ipynb", tmp_path, added={cell_id: source})
-    with opened_lesson(path, tmp_path) as lesson:
-        order = list(lesson.cells)
-        assert expected in lesson.run_cleanly(*order[: order.index(f"after-{cell_id}") + 1])

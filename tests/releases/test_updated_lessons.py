@@ -1,4 +1,4 @@
-"""A learner's stored predictions, and their own calls of a lesson's helpers, keep their meaning after an update."""
+"""A learner's stored predictions keep their meaning after an update."""
 
 from __future__ import annotations
 
@@ -52,26 +52,3 @@ def test_a_stored_prediction_is_selected_in_its_own_notebook_and_in_the_updated_
             selected[guess] = predictions.predict(name, "?", current[name][0]).guess
         assert len({selected[option] for option in options} & set(current[name][0])) == len(options), name
         assert all(selected[old] == selected[new] for old, new in formerly.items()), name
-
-
-def helpers(path):
-    """Map each function's name to the parameter lists of its definitions, with the number of required parameters."""
-    found = {}
-    for node in statements_of(path):
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
-            names = [argument.arg for argument in node.args.args]
-            found.setdefault(node.name, []).append((names, len(names) - len(node.args.defaults)))
-    return found
-
-
-@notebooks_of("26eb0237", "6d70f25b", "e0ac5953", "b34085e9", "199ea30b", "e7fed467")
-def test_a_helper_that_keeps_its_name_accepts_the_same_arguments(path):
-    current = helpers(catalogue.SOLUTIONS / name_of(path))
-    changed = [
-        name
-        for name, definitions in helpers(path).items()
-        if name in current
-        for old, required in definitions
-        if not any(new[: len(old)] == old and now_required <= required for new, now_required in current[name])
-    ]
-    assert changed == []

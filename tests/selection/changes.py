@@ -45,9 +45,9 @@ MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
 # The tests of these files lie outside tests/PACKAGE, and no import leads to them.
 TESTED_IN = {
     "labsupport/browser/": "publish/site",
-    "labsupport/compat/": "releases",
     "labsupport/environment/jupyter/": "notebook/test_error_advice.py",
     "labsupport/kernel/tracebacks.py": "notebook/test_outages.py",
+    "labsupport/notebook/reworded_options.py": "releases/test_updated_lessons.py",
     "labsupport/notebook/stale_protobuf.py": "lessons/test_rerun_rpc.py",
     "labsupport/processes/supervisor.py": "testing",
     "labsupport/processes/tree.py": "testing",

@@ -24,8 +24,6 @@ UNITS = (
     "grading/test_spreadsheets.py",
     "grading/test_submissions.py",
     "node/",
-    "releases/test_adapters.py",
-    "releases/test_moved_modules.py",
     "releases/test_progress_record.py",
     "sim/test_contract.py",
     "sim/test_scripted.py",

@@ -62,11 +62,9 @@ def test_each_lesson_runs_whole(chosen):
     assert inputs(chosen, "test_a_lesson_runs_as_it_is_given_out") >= {one.notebook for one in catalogue.lessons()}
 
 
-def test_each_stored_format_is_read_and_a_notebook_of_each_release_is_graded(tests, chosen):
+def test_each_stored_format_is_read_and_a_notebook_of_the_last_release_is_graded(tests, chosen):
     assert {test.nodeid for test in tests if test.nodeid.startswith(OF_FORMATS)} <= chosen
-    assert inputs(chosen, "test_a_released_notebook_keeps_its_marks")  # This is the test of 6e69fdb.
-    graded = {name.partition("/")[0] for name in inputs(chosen, "test_a_released_notebook_gets_full_marks")}
-    assert graded | {"6e69fdb"} == {path.parent.name for path in ROOT.glob("tests/releases/*/points.json")}
+    assert inputs(chosen, "test_a_released_notebook_gets_full_marks")
 
 
 def test_most_long_tests_are_left_out_and_no_other(tests, chosen):

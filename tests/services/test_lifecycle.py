@@ -183,7 +183,7 @@ def test_two_services_of_the_same_kind_have_different_ports_and_passwords():
 
 def test_another_process_cannot_reserve_a_reserved_port(monkeypatch):
     [ours] = ports.draw(1)
-    code = f"""from labsupport.services import ports
+    code = f"""from labsupport.services.network import ports
 numbers = iter([{ours}, *range(ports.LOWEST, ports.HIGHEST)])
 ports._draw.randrange = lambda *_: next(numbers)
 print(ports.draw(1) != [{ours}])"""

@@ -290,7 +290,7 @@ def test_an_isolated_leader_is_replaced_and_rejoins():
         with pytest.raises(ServiceError, match="no quorum queue yet"):
             service.leader()
         fill(channel_to(service), "parted", 3, **QUORUM)
-        first = service.leader(queue="parted")
+        first = service.leader(of="parted")
         assert service.leader() is first
         until(lambda: service.vitals()[first.name].era == "leads 1 of 1 quorum queues", errors=(KeyError,))
         service.partition([[first]])

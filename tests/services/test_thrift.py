@@ -45,7 +45,7 @@ def carried(thing, into):
 
 
 def test_all_declarations_of_an_idl_file_are_in_one_module(definition):
-    shop = thrift.load(definition)
+    shop = thrift.load_thrift(definition)
     names = {name for name in dir(shop) if not name.startswith("__")}
     assert names == {"Base", "FIRST", "Item", "LIMIT", "Shop", "Size", "SoldOut", "URL"}
     assert shop.LIMIT == 7 and shop.Item(sku="first") == shop.FIRST
@@ -57,7 +57,7 @@ def test_two_versions_of_an_idl_file_can_be_loaded_together(tmp_path):
     path, versions = tmp_path / "v.thrift", []
     for fields in "1: i32 a", "1: i32 a, 2: string b = 'unsaid'":
         path.write_text(f"struct Thing {{ {fields} }}")
-        versions.append(thrift.load(path))
+        versions.append(thrift.load_thrift(path))
     old, new = versions
     assert carried(new.Thing(a=1, b="new"), old.Thing()).a == 1, "an unknown field is skipped"
     assert carried(old.Thing(a=1), new.Thing()).b == "unsaid"
@@ -67,10 +67,10 @@ def test_an_invalid_idl_file_is_rejected_with_the_line_number(tmp_path):
     path = tmp_path / "bad.thrift"
     path.write_text("struct X {\n  1: i32 a,\n  2 i32\n}\n")
     with pytest.raises(LearnerError, match=r"bad\.thrift is not a valid Thrift IDL file") as caught:
-        thrift.load(path)
+        thrift.load_thrift(path)
     assert "3" in caught.value.cause and str(tmp_path) not in str(caught.value)
     with pytest.raises(LearnerError, match=r"no file nowhere\.thrift"):
-        thrift.load(tmp_path / "nowhere.thrift")
+        thrift.load_thrift(tmp_path / "nowhere.thrift")
 
 
 def test_the_error_for_a_missing_compiler_includes_the_install_command(definition, monkeypatch):
@@ -79,13 +79,13 @@ def test_the_error_for_a_missing_compiler_includes_the_install_command(definitio
     monkeypatch.setattr(type(thrift.PIN), "sources", lambda pin: [])  # Otherwise the compiler would be downloaded.
     monkeypatch.setattr(programs, "on_path", lambda name: name in ("apt-get", "sudo"))
     with pytest.raises(SetupError, match="Thrift is not installed") as caught:
-        thrift.load(definition)
+        thrift.load_thrift(definition)
     assert caught.value.do == "run: sudo apt-get update && sudo apt-get install --no-install-recommends thrift-compiler"
 
 
 def test_the_generated_source_code_can_be_read(definition):
-    assert "class Item" in (thrift.load(definition, compiled=True).generated / "ttypes.py").read_text()
-    without_sources = thrift.load(definition, compiled=False)
+    assert "class Item" in (thrift.load_thrift(definition, compiled=True).generated / "ttypes.py").read_text()
+    without_sources = thrift.load_thrift(definition, compiled=False)
     assert without_sources.generated is None
     assert without_sources.Item(sku="book").qty == 1
 

@@ -200,10 +200,3 @@ def test_one_choice_delivers_or_drops_all_messages_in_flight_to_a_node():
     hand.take("all messages to knocker are lost")
     assert hand.last == 4 and hand["knocker"].heard == 0 and not any(word.startswith("all") for word in words(hand))
     assert hand.back(4).take("all messages to door arrive").last == 4  # The undone steps are still stored.
-
-
-def test_a_step_can_still_be_chosen_by_the_wording_of_earlier_releases():
-    hand = ByHand({"n1": Door}, clients={"c1": Asker}).take("c1 gives up waiting for n1 to answer rap")
-    assert hand["c1"].got == "a timeout"
-    hand = ByHand(PAIR).take("timer 'again' of knocker goes off")
-    assert [event.label for event in hand.trace.of_kind("timer")] == ["again"]

@@ -35,9 +35,9 @@ def test_start(run, fault_lab):
     fault_lab.run("-m", "service", ready="ready")
 """
 
-RELEASED_USAGE = """
+EXAMPLES_USAGE = """
 import signal, subprocess, pytest
-from conftest import TIMEOUT_S, Program
+from labsupport.testing.program import TIMEOUT_S, Program
 
 def test_start(run):
     program = run("service.py", PYTHONUNBUFFERED="1")
@@ -48,7 +48,7 @@ def test_start(run):
     with pytest.raises(subprocess.TimeoutExpired):
         program.process.wait(timeout=0.01)
     program.process.send_signal(signal.SIGCONT)
-    assert program.stop() == program.process.wait(TIMEOUT_S) == program.process.returncode == -15
+    assert program.terminate() == program.process.wait(TIMEOUT_S) == program.process.returncode == -15
     program.kill()
     with pytest.raises(AssertionError):
         program.expect("ready")
@@ -138,16 +138,11 @@ def test_a_copied_conftest_runs_a_service_in_src_that_does_not_flush(run_pytest,
     assert "1 passed" in run_pytest(OWN_SERVICE, "-o", "pythonpath=src")
 
 
-@pytest.mark.parametrize(
-    ("conftest", "options"),
-    [(CONFTEST, ()), (ROOT / "tests/releases/090d672/examples_conftest.txt", PLUGIN)],
-    ids=["current", "released"],
-)
-def test_a_test_for_the_released_fixture_passes_in_a_subfolder(run_pytest, tmp_path, conftest, options):
+def test_a_test_for_the_examples_fixture_passes_in_a_subfolder(run_pytest, tmp_path):
     (tmp_path / "examples").mkdir()
-    shutil.copy(conftest, tmp_path / "examples" / "conftest.py")
+    shutil.copy(CONFTEST, tmp_path / "examples" / "conftest.py")
     (tmp_path / "examples" / "service.py").write_text(SERVICE)
-    assert "1 passed" in run_pytest(RELEASED_USAGE, *options, folder="examples")
+    assert "1 passed" in run_pytest(EXAMPLES_USAGE, folder="examples")
 
 
 @pytest.mark.parametrize("options", [(), ("-p", "xdist.plugin", "-n1")], ids=["alone", "xdist"])

@@ -110,8 +110,7 @@ def test_a_valid_run_prints_only_json_and_exits_with_0(capsys):
     assert set(results["stats"]["latency_ms"]) == {"0.5", "0.95", "0.99", "1"}
     assert set(results["net"]) == {"all", "clients", "servers"}
     net = results["net"]["all"]
-    assert (net["send_count"], net["recv_count"], net["msg_count"]) == (net["sent"], net["received"], net["sent"])
-    assert net["msgs_per_op"] == net["per_operation"]
+    assert set(net) == {"sent", "received", "per_operation"}
     assert results["latency_ms"]["all"] == results["stats"]["latency_ms"]
     assert results["stats"]["by_kind"]["echo"]["ok"] == results["stats"]["ok"] > 10
 

@@ -7,10 +7,9 @@ import pytest
 
 from labsupport import locations
 from labsupport.environment import lab
-from labsupport.workspace import carry_over, commands
+from labsupport.workspace import carry_over
 from labsupport.workspace.folder import opened
-from tests.workspace.clones import CHECKOUT, write
-from tests.workspace.editions import FIRST, LESSON, SECOND, edit, notebook, snapshot, sources
+from tests.workspace.editions import FIRST, LESSON, SECOND, edit, sources
 
 
 @pytest.fixture
@@ -84,23 +83,3 @@ def test_an_unusable_database_does_not_stop_the_update(tmp_path, monkeypatch):
     monkeypatch.setenv("JUPYTER_DATA_DIR", str(tmp_path / LESSON))
     update(tmp_path, SECOND)
     assert sources(tmp_path / LESSON)["text"] == "New text"
-
-
-def test_lab_finishes_the_update_that_an_earlier_release_made_in_a_clone(notary, tmp_path, monkeypatch):
-    write(tmp_path, CHECKOUT)
-    update(tmp_path, FIRST)
-    notary.sign(solve(tmp_path))
-    with opened(tmp_path) as folder:  # Release 1.1.0 leaves a backup, and an unsigned answer above its import.
-        folder.back_up(LESSON, folder.read(LESSON))
-        folder.write(LESSON, notebook(task="pass", setup="import math, time"))
-        folder.record.version = "1.1.0"
-        folder.save_record()
-    solve(tmp_path)
-    monkeypatch.setattr(locations, "find_working_folder", lambda: tmp_path)
-    commands.folder_for_lab()
-    lesson = nbformat.read(tmp_path / LESSON, 4)
-    assert lesson.cells[0].source.endswith("\nimport math")
-    assert notary.check_signature(lesson)
-    finished = snapshot(tmp_path)
-    commands.folder_for_lab()
-    assert snapshot(tmp_path) == finished

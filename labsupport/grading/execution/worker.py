@@ -124,7 +124,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         assert isinstance(question, Question)
         with Sandbox(self.zygote) as sandbox, contextlib.suppress(Exception):
             answer = Answer((), "source", b"", launch=self._launcher(sandbox, [question.id]))
-            run = Run(question, order.seed, True, answer.interrupted, self.servers.lend)
+            run = Run(question, order.seed, answer.interrupted, self.servers.lend)
             with watched(order.timeout_s, answer.interrupted.set):
                 return new_plans(question, answer, run)
         return {}

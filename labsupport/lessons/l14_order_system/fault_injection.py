@@ -192,7 +192,7 @@ def run_with_faults(
     def lend(kind: type) -> contextlib.AbstractContextManager[Any]:
         return contextlib.nullcontext(store if kind is Etcd else broker)
 
-    run = Run(exercise, seed, False, threading.Event(), lend)
+    run = Run(exercise, seed, threading.Event(), lend)
     try:
         with Shop(answer, run) as shop:
             shop.begin()

@@ -172,7 +172,7 @@ def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline,
     text = section.first.text_content()  # This includes the text of collapsed sections.
     assert "FAIL" in text and failed.summary[1:] in text and failed.again in text
     # The card shows text in backticks as code.
-    for expected in ("diagnosis", echo.misconceptions[name], echo.hints[0]):
+    for expected in ("diagnosis", echo.misconceptions[name], echo._ladder(0).hints[0]):
         assert expected.replace("`", "") in text
     picture = section.first.locator("svg").first
     fold = section.first.get_by_text("Diagram of the run", exact=True)

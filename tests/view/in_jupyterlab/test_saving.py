@@ -108,9 +108,7 @@ def test_the_routes_need_the_token_and_serve_only_stored_versions(server):
     notebook = new_notebook(cells=[new_code_cell("private = 1")])
     version = "course-backups/" + send("POST", versions, json=notebook).json()["path"]
     assert "private = 1" in send("GET", version).text
-    [listed] = send("GET", versions).json()  # A page of release 1.7.0 may still be open.
-    assert version.endswith(listed["path"]) and listed["removed"] == []
-    for method, path in (("POST", listing), ("GET", versions), ("POST", versions), ("GET", version)):
+    for method, path in (("POST", listing), ("POST", versions), ("GET", version)):
         assert send(method, path, token=None, json=notebook).status_code == 403
     for path in (versions, listing):
         assert send("POST", path, json={"cells": [1]}).status_code == 400
