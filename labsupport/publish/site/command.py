@@ -47,7 +47,7 @@ def main(args: argparse.Namespace) -> int:
         if not args.no_browser_edition:
             print("Building the browser edition", flush=True)
             lite.build(recorded, built / "lab", cache)
-        destination.replace(out, built)
+        destination.replace(out, built, locations.COURSE)
     finally:
         orphans.discard(scratch)
     for line in private.survey(locations.COURSE).report():

@@ -74,21 +74,25 @@ def test_python_3_10_is_rejected(monkeypatch):
 def test_a_new_site_replaces_the_earlier_one_and_keeps_added_files(tmp_path):
     out = write_files(tmp_path / "out", {".git/HEAD": "mine"})
     destination.prepare(out)
-    destination.replace(out, write_files(tmp_path / "first", {"lessons/00.html": "old", "lab/index.html": "old"}))
+    destination.replace(
+        out, write_files(tmp_path / "first", {"lessons/00.html": "old", "lab/index.html": "old"}), tmp_path
+    )
     write_files(out, {"CNAME": "mine"})
     destination.prepare(out)
-    destination.replace(out, write_files(tmp_path / "second", {"lessons/10.html": "new"}))
+    destination.replace(out, write_files(tmp_path / "second", {"lessons/10.html": "new"}), tmp_path)
     assert read_files(out) == {".git/HEAD": "mine", "CNAME": "mine", "lessons/10.html": "new"}
 
 
-def test_a_new_site_does_not_overwrite_an_added_folder(tmp_path):
+def test_a_new_site_does_not_overwrite_an_added_file(tmp_path):
     out = tmp_path / "out"
     destination.prepare(out)
-    destination.replace(out, write_files(tmp_path / "first", {"index.html": "old"}))
-    write_files(out, {"lab/notes.txt": "mine"})
+    destination.replace(out, write_files(tmp_path / "first", {"index.html": "old"}), tmp_path)
+    write_files(out, {"lab/index.html": "mine"})
     with pytest.raises(LearnerError, match="did not create"):
-        destination.replace(out, write_files(tmp_path / "second", {"index.html": "new", "lab/index.html": "new"}))
-    assert read_files(out) == {"index.html": "old", "lab/notes.txt": "mine"}
+        destination.replace(
+            out, write_files(tmp_path / "second", {"index.html": "new", "lab/index.html": "new"}), tmp_path
+        )
+    assert read_files(out) == {"index.html": "old", "lab/index.html": "mine"}
 
 
 def test_the_workflow_publishes_the_folder_that_it_builds():
