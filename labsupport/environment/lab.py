@@ -13,7 +13,15 @@ from pathlib import Path
 from typing import Any
 
 from labsupport import locations
-from labsupport.environment import container, diagnosis, isolate, jupyter_settings, kernel_startup, terminal
+from labsupport.environment import (
+    container,
+    diagnosis,
+    isolate,
+    jupyter_settings,
+    kernel_startup,
+    launch_link,
+    terminal,
+)
 from labsupport.environment.packages import ROOT
 from labsupport.errors import SetupError
 from labsupport.processes import private_network
@@ -64,7 +72,9 @@ def main(
 
     opens_browser = not arguments.no_browser and _has_screen()
     ip = getattr(arguments, "ip", None) or HOST
-    settings = _settings(lessons, arguments.port, opens_browser, is_isolated, ip, page)
+    # On a shared machine, another user could follow a launch link first, but cannot read Jupyter's redirect file.
+    uses_redirect_file = opens_browser and is_isolated
+    settings = _settings(lessons, arguments.port, uses_redirect_file, is_isolated, ip, page)
     preferences = jupyter_settings.preferences()
     if notice := jupyter_settings.ignored_protection():
         print(f"Warning: {notice}", file=sys.stderr)
@@ -81,6 +91,9 @@ def main(
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: app.stop(from_signal=True))
     app.io_loop.add_callback(_say_ready, app, greeting)
+    if opens_browser and not uses_redirect_file:
+        link = launch_link.add(app, app.default_url, _with_token(app))
+        app.io_loop.add_callback(launch_link.open_browser, app, _origin(app) + link)
     app.start()
     print("JupyterLab has stopped.")
     return 0
@@ -157,9 +170,7 @@ def _settings(
         "ServerApp.port": port or 8888,
         "ServerApp.port_retries": 0 if port else 50,
         "ServerApp.open_browser": browser,
-        # The redirect file keeps the token out of the browser's command line, which other users can read. It is not the
-        # default, because it lies in a hidden directory, which Ubuntu's Firefox may not open.
-        "ServerApp.use_redirect_file": is_isolated,
+        "ServerApp.use_redirect_file": True,  # Otherwise Jupyter puts the token on the browser's command line.
         "ServerApp.allow_root": os.geteuid() == 0,
         "ServerApp.answer_yes": True,
         # On a machine with several users, nobody else on it can listen to a kernel; without this, each kernel warns.
@@ -205,12 +216,20 @@ def _serve_map(app: Any, course_map: Callable[[str], str], folder: str = "") -> 
     app.web_app.add_handlers(".*$", [(f"{app.base_url}course-map", MapHandler)])
 
 
-def _say_ready(app, greeting: str) -> None:
+def _origin(app: Any) -> str:
     # Jupyter would show a container's own host name, which the browser outside cannot resolve.
-    url = f"http://{HOST}:{app.port}{app.base_url}" if app.ip == "0.0.0.0" else app.connection_url
+    return f"http://{HOST}:{app.port}" if app.ip == "0.0.0.0" else app.connection_url.removesuffix(app.base_url)
+
+
+def _with_token(app: Any) -> str:
+    """Return the path of the first page, with the token that logs a browser in."""
     path, mark, fragment = app.default_url.partition("#")
     token = urllib.parse.quote(app.identity_provider.token, safe="")
-    ready = f"JupyterLab is ready: {url.rstrip('/')}{path}?token={token}{mark}{fragment}"
+    return f"{path}?token={token}{mark}{fragment}"
+
+
+def _say_ready(app, greeting: str) -> None:
+    ready = f"JupyterLab is ready: {_origin(app)}{_with_token(app)}"
     print("\n".join(filter(None, [ready, greeting, "Stop it with Ctrl-C."])), flush=True)
 
 

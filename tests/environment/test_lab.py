@@ -21,6 +21,7 @@ from jupyter_core import paths
 from labsupport.environment import jupyter_settings, lab
 from labsupport.errors import SetupError
 from labsupport.services.network import ports
+from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -48,7 +49,8 @@ def running_lab(tmp_path, free_port, **more):
         "PATH": os.path.dirname(sys.executable),  # This PATH keeps the system's installers out of reach.
         **more,
     }
-    command = [sys.executable, "-m", "labsupport", "lab", "--no-browser", "--port", str(free_port)]
+    command = [sys.executable, "-m", "labsupport", "lab", "--port", str(free_port)]
+    command += [] if "BROWSER" in more else ["--no-browser"]
     with subprocess.Popen(command, cwd=ROOT, env=variables, stdout=subprocess.PIPE, text=True) as process:
         try:
             ready = process.stdout.readline()
@@ -87,6 +89,29 @@ def test_lab_serves_the_lessons_only_with_the_token_and_stops_cleanly_on_sigint(
     assert process.returncode == 0
     assert printed.splitlines()[-1] == "JupyterLab has stopped."
     assert psutil.wait_procs(children, timeout=60)[1] == []
+
+
+def test_the_browser_gets_a_link_that_logs_in_once(tmp_path, free_port):
+    received = tmp_path / "received"
+    browser = tmp_path / "browser"
+    browser.write_text(f'#!/bin/sh\necho "$@" > {received}\n')
+    browser.chmod(0o755)
+    with running_lab(tmp_path, free_port, BROWSER=str(browser)) as (_, address):
+        until(lambda: received.exists() and received.read_text().endswith("\n"))
+        link = received.read_text().strip()
+        page, _, token = address.partition("?token=")
+        assert token not in link
+        learner, other = (urllib.request.build_opener(urllib.request.HTTPCookieProcessor()) for _ in range(2))
+
+        def arrives_at(client, url):
+            with client.open(url, timeout=60) as response:
+                return response.url
+
+        assert "/login" in arrives_at(other, f"{link}0")
+        assert arrives_at(learner, link) == address
+        assert "/login" in arrives_at(other, link)
+        assert arrives_at(learner, link) == page
+        assert arrives_at(other, address) == address
 
 
 def write_files(folder, files):
