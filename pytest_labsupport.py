@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from labsupport.testing.fault_lab import FaultLab
 
 _LAB: pytest.StashKey[FaultLab] = pytest.StashKey()
+_UNTRIED = "labsupport_untried"
 _ERASE_TO_END = "\x1b[K"
 
 
@@ -52,11 +53,31 @@ def _show_progress(config: pytest.Config, text: str) -> None:
             print(_ERASE_TO_END + text + "\b" * len(text), end="", flush=True)
 
 
+def _labs_of(item: pytest.Item) -> list[FaultLab]:
+    return [node.stash[_LAB] for node in (item, item.session) if _LAB in node.stash]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
+    """Fail a test that would pass although it injected a fault into a proxy that never had a client."""
+    if _LAB in item.session.stash:
+        # A shared fixture's fault may be meant for a later test's client.
+        item.session.stash[_LAB]._excuse_earlier_faults()
+    result = yield
+    if problems := [problem for lab in _labs_of(item) for problem in lab._faults_without_client()]:
+        pytest.fail("\n".join(problems), pytrace=False)
+    return result
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Add the faults and logs to the report of a failed set-up, test or teardown that used one of the fixtures."""
     report = yield
-    labs = [node.stash[_LAB] for node in (item, item.session) if _LAB in node.stash]
+    labs = _labs_of(item)
+    untried = [sentence for lab in labs for sentence in lab._untried]
+    if untried and report.passed and report.when == "call":
+        # A report's attributes also reach the main process of pytest-xdist.
+        setattr(report, _UNTRIED, list(dict.fromkeys(untried)))
     if report.failed and (_LAB in item.stash or "session_fault_lab" in getattr(item, "fixturenames", ())):
         # Both labs observe every server, so each log is keyed by its source.
         sections = {source: section for lab in labs for source, section in lab._logs().items()}
@@ -65,3 +86,14 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         for lab in labs:
             lab._forget_finished_test()
     return report
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Show what the sweeps of the passed tests did not try, because pytest hides such a test's table."""
+    reports = [report for report in terminalreporter.stats.get("passed", []) if hasattr(report, _UNTRIED)]
+    if reports:
+        terminalreporter.section("what the crash sweeps did not try")
+    for report in reports:
+        terminalreporter.line(report.nodeid)
+        for sentence in getattr(report, _UNTRIED):
+            terminalreporter.line(f"  {sentence}")

@@ -47,7 +47,8 @@ class FaultLab:
     """The value of the pytest fixtures `fault_lab` and `session_fault_lab`.
 
     Everything that it starts ends after the test, or after the last test for `session_fault_lab`. A failing test shows
-    its faults in order, and the logs of its programs and servers. A fault that hits nothing causes a `RuntimeWarning`.
+    its faults in order, and the logs of its programs and servers. A test fails if it injects a fault into a proxy that
+    never has a client. Any other fault that hits nothing causes a `RuntimeWarning`.
     """
 
     def __init__(
@@ -64,6 +65,8 @@ class FaultLab:
         self._programs: list[Program] = []
         self._saved_sections: Sections = {}
         self._proxies: list[Proxy] = []
+        self._reported_proxies: list[Proxy] = []
+        self._untried: list[str] = []
         self._faults: list[fault_log.LoggedFault] = []
         self._began = time.monotonic()
         self._cleanup = contextlib.ExitStack()
@@ -128,7 +131,7 @@ class FaultLab:
 
         The command must get the addresses of servers from `start` in its arguments or its environment, where they are
         replaced with those of a wiretap. A failing test shows the table of results. If some of the job's crash points
-        were left out, there is also a `RuntimeWarning`.
+        were left out, there is also a `RuntimeWarning`. After a passing test, pytest's summary says what was not tried.
 
         Args:
             command, env, cwd: The program, as for `run`.
@@ -159,6 +162,8 @@ class FaultLab:
                 self._saved_sections[object()] = ("Captured crash points", table)
         for sentence in crashes.left_out:
             warnings.warn(sentence, RuntimeWarning, stacklevel=2)
+        if crashes.verdict != "failed":
+            self._untried += [*crashes.notes, *crashes.limits]
         return crashes
 
     def start(self, server: Server) -> Server:
@@ -182,7 +187,7 @@ class FaultLab:
         """Start a `Proxy` to a URL or a server, and return it. Its faults affect the clients that use its `url`."""
         proxy = Proxy(target)
         self._proxies.append(proxy)
-        self._cleanup.callback(fault_report.warn_if_unused, proxy)
+        self._cleanup.callback(self._warn_if_unused, proxy)
         return self._cleanup.enter_context(proxy)
 
     def free_port(self) -> int:
@@ -234,6 +239,11 @@ class FaultLab:
         if self is _open_labs[-1]:  # Every lab observes every fault, but only one may warn.
             fault_report.warn_if_missed(fault)
 
+    def _warn_if_unused(self, proxy: Proxy) -> None:
+        """Report a fault that has failed no test, because a shared fixture injected it, or the test failed anyway."""
+        if proxy not in self._reported_proxies and (problem := fault_report.unused(proxy, proxy._first_fault)):
+            warnings.warn(problem, RuntimeWarning, stacklevel=1)
+
     def _environment(self, changes: Mapping[str, object]) -> dict[str, str]:
         variables: dict[str, object] = {**os.environ, "PYTHONUNBUFFERED": "1"}
         if sys.prefix != sys.base_prefix:  # `.venv/bin/pytest` does not activate its environment.
@@ -264,8 +274,22 @@ class FaultLab:
             sections |= _logs_of(server)
         return sections | self._saved_sections
 
+    def _excuse_earlier_faults(self) -> None:
+        for proxy in self._proxies:
+            proxy._unchecked_fault = ""
+
+    def _faults_without_client(self) -> list[str]:
+        """Describe each fault that is not excused, and whose proxy never had a client."""
+        problems = []
+        for proxy in self._proxies:
+            if problem := fault_report.unused(proxy, proxy._unchecked_fault):
+                self._reported_proxies.append(proxy)
+                problems.append(problem)
+        return problems
+
     def _forget_finished_test(self) -> None:
         self._faults.clear()
+        self._untried.clear()
         self._began = time.monotonic()
         self._saved_sections.clear()
 

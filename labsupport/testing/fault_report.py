@@ -1,4 +1,4 @@
-"""Describe a test's faults: list them in order for a failure's report, and warn about those that have hit nothing."""
+"""Describe a test's faults: list them in order for a failure's report, and report those that have hit nothing."""
 
 from __future__ import annotations
 
@@ -37,15 +37,14 @@ def warn_if_missed(fault: LoggedFault) -> None:
     warnings.warn(f"{_describe(fault)}.", RuntimeWarning, stacklevel=level)
 
 
-def warn_if_unused(proxy: Proxy) -> None:
-    """Warn if a proxy has had a fault, but never a client."""
-    if proxy._first_fault and not proxy._has_had_client():
-        warnings.warn(
-            f"{proxy._first_fault} on {proxy._name} hit nothing, because {NO_CLIENT}. "
-            "Check that your program uses the proxy's url, and not the server's.",
-            RuntimeWarning,
-            stacklevel=1,
-        )
+def unused(proxy: Proxy, fault: str) -> str:
+    """Return what is wrong if `fault` was injected into a proxy that never had a client, or else an empty string."""
+    if not fault or proxy._has_had_client():
+        return ""
+    return (
+        f"{fault} on {proxy._name} hit nothing, because {NO_CLIENT}. "
+        "Check that your program uses the proxy's url, and not the server's."
+    )
 
 
 def _describe(fault: LoggedFault) -> str:

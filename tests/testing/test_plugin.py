@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from labsupport.observe.crash_points import LOCAL_EFFECTS
 from labsupport.processes import platforms
 from tests.testing import trees
 from tests.waiting import until
@@ -111,6 +112,86 @@ def test_afterwards():
 """
 
 
+UNUSED_PROXIES = """
+import socket, pytest
+from labsupport import Proxy
+
+@pytest.fixture(scope="session")
+def address():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+
+def connect(lab, network):
+    with socket.create_connection(("127.0.0.1", network.port)):
+        lab.wait_until(lambda: network.connections)
+
+@pytest.fixture
+def partitioned(fault_lab, address):
+    fault_lab.proxy(address).blackhole()
+
+@pytest.fixture(scope="session")
+def slow(session_fault_lab, address):
+    network = session_fault_lab.proxy(address)
+    network.latency(1)
+    return network
+
+def test_fails_after_healing(fault_lab, address):
+    network = fault_lab.proxy(address)
+    network.blackhole()
+    network.heal()
+
+@pytest.mark.filterwarnings("ignore:.*no open connection")
+def test_fails_for_a_reset(fault_lab, address):
+    fault_lab.proxy(address).reset()
+
+def test_fails_for_its_own_fixture(partitioned):
+    pass
+
+def test_passes_before_a_shared_proxy_is_used(slow):
+    pass
+
+def test_fails_on_a_shared_proxy(slow):
+    slow.bandwidth(5)
+
+def test_passes_after_that_failure(slow):
+    pass
+
+def test_passes_without_a_fault(fault_lab, address):
+    fault_lab.proxy(address).latency(0)
+
+@pytest.mark.filterwarnings("ignore:.*no open connection")
+def test_passes_with_a_later_client(fault_lab, address):
+    network = fault_lab.proxy(address)
+    network.reset()
+    network.latency(1)
+    connect(fault_lab, network)
+
+def test_passes_with_a_proxy_of_its_own(fault_lab, address):
+    with Proxy(address) as network:
+        network.blackhole()
+"""
+
+SWEEP_WITH_A_FILE = """
+import redis
+from labsupport import Redis
+
+WORKER = "import pathlib, redis, sys; redis.from_url(sys.argv[1]).get('job'); pathlib.Path('total').write_text('1')"
+
+def test_sweep(fault_lab, tmp_path):
+    total = tmp_path / "total"
+    crashes = fault_lab.crash_at_every_message(
+        ["python", "-c", WORKER, fault_lab.start(Redis()).url],
+        cwd=tmp_path,
+        setup=lambda: total.write_text("0"),
+        result=total.read_text,
+    )
+    assert crashes.faults == []
+
+def test_other(fault_lab):
+    pass
+"""
+
+
 @pytest.fixture
 def run_pytest(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
@@ -161,3 +242,17 @@ def test_no_process_survives(run_pytest, number):
     pids = re.findall(r"pid (\d+)", run_pytest(source, *PLUGIN, "-s", status=-number))
     assert len(pids) == sum(sizes)
     until(lambda: platforms.thread_states(*map(int, pids)) <= {"Z"}, "the processes to exit")
+
+
+def test_a_test_fails_if_its_fault_was_on_a_proxy_that_never_had_a_client(run_pytest):
+    printed = run_pytest(UNUSED_PROXIES, *PLUGIN, status=1)
+    assert re.findall(r"FAILED test_service.py::(\w+)", printed) == re.findall(r"test_fails\w+", UNUSED_PROXIES)
+    assert "4 failed, 5 passed in" in printed
+    assert "bandwidth(5) on the proxy to" in printed and "uses the proxy's url" in printed
+
+
+@pytest.mark.parametrize("options", [(), ("-p", "xdist.plugin", "-n", "1")], ids=["alone", "xdist"])
+def test_the_summary_says_what_a_passing_sweep_did_not_try(run_pytest, options):
+    summary = run_pytest(SWEEP_WITH_A_FILE, *PLUGIN, *options).partition("what the crash sweeps did not try")[2]
+    assert "test_service.py::test_sweep" in summary and "test_other" not in summary
+    assert summary.count(LOCAL_EFFECTS) == 1
