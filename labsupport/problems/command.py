@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import secrets
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from labsupport import files
@@ -14,6 +14,7 @@ from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
 
 GUESSABLE_BELOW = 10**12
+IGNORE_COMMENT = b"# An exam and its key are private. To commit them anyway, delete the next lines and keep this one."
 
 
 def main(arguments: argparse.Namespace) -> int:
@@ -53,5 +54,18 @@ def _write(folder: Path, contents: Mapping[Path, bytes], replace: bool) -> None:
                 cause="the folder holds an earlier paper",
                 do="choose another folder, or add --replace",
             )
+        _keep_out_of_git(folder, [path.name for path in contents])
         for path, content in contents.items():
             files.write_atomically(path, content)
+
+
+def _keep_out_of_git(folder: Path, names: Sequence[str]) -> None:
+    """Make Git ignore these files, and nothing else, because the folder can also hold the instructor's own."""
+    path = folder / ".gitignore"
+    rules = path.read_bytes() if path.exists() else b""
+    if IGNORE_COMMENT in rules:
+        return
+    if rules and not rules.endswith(b"\n"):
+        rules += b"\n"
+    lines = [IGNORE_COMMENT, *(f"/{name}".encode() for name in names)]
+    files.write_atomically(path, rules + b"\n".join(lines) + b"\n")

@@ -2,6 +2,7 @@
 
 import html
 import re
+import subprocess
 
 import pytest
 
@@ -22,7 +23,7 @@ def problems(tmp_path, monkeypatch):
 
 
 def written(tmp_path):
-    return {path.name: path.read_text("utf-8") for path in tmp_path.glob("exam/*")}
+    return {path.name: path.read_text("utf-8") for path in tmp_path.glob("exam/*.html")}
 
 
 def test_only_the_key_has_the_answers_and_the_seeds(problems, tmp_path):
@@ -68,6 +69,22 @@ def test_the_key_also_explains_the_servers_that_cannot_win():
     part = practice("raft-logs", 1).parts[-1]
     assert part.refute(f"n1, {part.key}").removeprefix("Your answer includes n1. ") in part.explanation != ""
     assert "n1" not in part.key
+
+
+@pytest.mark.parametrize("own_rules", [None, "*.log", "*.log\r\n!*.html\r\n"])
+def test_git_takes_neither_the_paper_nor_the_key_but_the_instructors_own_files(problems, tmp_path, own_rules):
+    rules = tmp_path / "exam/.gitignore"
+    rules.parent.mkdir()
+    (tmp_path / "exam/notes.html").write_text("mine")
+    if own_rules:
+        rules.write_bytes(own_rules.encode())
+    assert problems("--families", "paxos") == 0
+    first = rules.read_bytes()
+    assert problems("--families", "paxos", "--replace") == 0
+    assert rules.read_bytes() == first and first.startswith((own_rules or "").encode())
+    subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
+    taken = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], cwd=tmp_path, text=True)
+    assert taken.split() == ["exam/.gitignore", "exam/notes.html"]
 
 
 def test_a_second_run_replaces_a_different_paper_only_on_request(problems, tmp_path, capsys):
