@@ -61,7 +61,8 @@ class IncidentFolder:
         self._notebook_directory = notebook_directory()
         root = parent / files.INCIDENT_FOLDER
         root.mkdir(exist_ok=True)
-        (root / ".gitignore").write_text("*\n", "utf-8")  # This also works in a learner's own repository.
+        if not (root / ".gitignore").exists():
+            (root / ".gitignore").write_text("*\n", "utf-8")  # This also works in a learner's own repository.
         for number in itertools.count(1):
             self.path = root / (name if number == 1 else f"{name}-kernel-{number}")
             self.path.mkdir(mode=0o700, exist_ok=True)  # An edited program might log the server's password.

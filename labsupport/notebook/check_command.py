@@ -27,6 +27,8 @@ def main(arguments: argparse.Namespace) -> int:
         write_starter(lesson, path)
         print(f"Wrote {path}. Edit it, and then check it with: {shell_command('check', exercises[0].id, str(path))}")
         return 0
+    if arguments.report:
+        report.require_replaceable(arguments.report)  # A search can take hours, so do not refuse only after it.
     if locations.find_working_folder():
         progress.use_course_record()
     if (arguments.stage, arguments.case, arguments.search) != (None, None, None):

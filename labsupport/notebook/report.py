@@ -15,6 +15,7 @@ from labsupport.notebook.attempt import ASK_FOR_REPORT
 from labsupport.view.cards import Card, VerdictCard
 from labsupport.view.run.viewer import NoRecording
 
+# An earlier report is recognized by this beginning.
 HEAD = (
     '<!doctype html><html lang="en"><meta charset="utf-8">'
     '<meta name="viewport" content="width=device-width,initial-scale=1"><meta name="color-scheme" content="light dark">'
@@ -23,14 +24,23 @@ HEAD = (
 )
 
 
-def write(target: Path, answer_path: Path, cards: Sequence[VerdictCard]) -> None:
-    """Write the verdicts about a file to `target`, each with the viewer of its failing run, if it has one."""
-    file = AnswerFile(answer_path)
-    if target.suffix in (".py", ".ipynb") or target.resolve() == file.path.resolve():
+def require_replaceable(target: Path) -> None:
+    """Raise `LearnerError` unless `target` is a new or empty file, or an earlier report."""
+    try:
+        old = target.read_bytes() if target.is_file() else b""
+    except OSError as error:
+        raise LearnerError(f"{target} cannot be read: {error.strerror}.", do="pass another path to --report") from None
+    if target.suffix in (".py", ".ipynb") or (old and not old.startswith(HEAD.encode())):
         raise LearnerError(
             f"The report was not written to {target}, because it could replace your work.",
-            do="pass the name of a web page, as in --report run.html",
+            do="pass the name of a new web page or of an earlier report, as in --report run.html",
         )
+
+
+def write(target: Path, answer_path: Path, cards: Sequence[VerdictCard]) -> None:
+    """Write the verdicts about a file to `target`, each with the viewer of its failing run, if it has one."""
+    require_replaceable(target)
+    file = AnswerFile(answer_path)
     parts: list[Card] = []
     for card in cards:
         last = card if card.production is None else card.production

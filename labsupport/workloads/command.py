@@ -17,7 +17,7 @@ from labsupport.errors import LabError, LearnerError
 from labsupport.node.contract import Node
 from labsupport.node.faults import DISTRIBUTIONS, Link
 from labsupport.workloads import WORKLOADS, Setting
-from labsupport.workloads.results import EXIT, UNKNOWN, as_text
+from labsupport.workloads.results import EXIT, UNKNOWN, as_text, require_replaceable
 from labsupport.workloads.run import NEMESES, RECOVERY_S, conduct
 from labsupport.workloads.topologies import TOPOLOGIES
 
@@ -210,6 +210,8 @@ def main(argv: Sequence[str]) -> int:
     options = _parse_options(argv[:separator])
     link = Link(options.latency, options.latency_dist, least_ms=0.0, loss=options.p_loss, duplicate=options.p_duplicate)
     try:
+        if options.store:
+            require_replaceable(options.store)
         record = conduct(
             program(options.bin, argv[separator + 1 :]),
             options.workload,

@@ -30,6 +30,7 @@ from labsupport.processes import capacity
 from tests import suite
 
 FOLDER = Path(__file__).resolve().parent
+PICTURE_MARK = "● labsupport".encode()  # The title in a picture's metadata begins with this.
 KEYS = ("bench", "case", "value", "unit", "baseline", "baseline_value", "ratio", "goal", "holds")
 HOLDS = {True: "yes", False: "NO", None: ""}
 
@@ -68,6 +69,8 @@ def run(
             f"There is no benchmark called {', '.join(unknown)}.",
             do=f"choose from: {', '.join(available) or 'none yet'}",
         )
+    if picture is not None and picture.is_file() and PICTURE_MARK not in picture.read_bytes():
+        raise LearnerError(f"{picture} exists, and `bench` did not draw it.", do="pass another name to --picture")
     rows = []
     for selection in chosen or available:
         name, _, part = selection.partition("/")

@@ -13,7 +13,7 @@ from labsupport import environment
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
 from labsupport.services.commands import prefetch
-from tests.bench import bench_waiting
+from tests.bench import bench_waiting, pictures
 from tests.bench import run as bench
 
 ROWS = """
@@ -127,3 +127,16 @@ def test_sigterm_kills_a_forked_worker_outright_but_lets_the_benchmark_clean_up(
 
 def test_the_machine_description_omits_the_host_name():
     assert set(bench.machine()) == {"system", "release", "processor", "cores", "python"}
+
+
+@pytest.mark.parametrize("name", ["picture.png", "picture.svg"])
+def test_a_picture_replaces_only_an_earlier_one(folder, name):
+    (folder / "bench_parts.py").write_text(PARTS)
+    path = folder / name
+    path.write_text("mine")
+    with pytest.raises(LearnerError, match="did not draw it"):
+        bench.run(["parts/b"], as_json=True, picture=path, folder=folder)
+    assert path.read_text() == "mine"
+    row = {"case": "Redis: start", "value": 1, "unit": "s", "baseline": "Docker", "baseline_value": 2, "ratio": 0.5}
+    pictures.compare([row], path, measures=("start", "stop"))
+    assert bench.run(["parts/b"], as_json=True, picture=path, folder=folder) == 0

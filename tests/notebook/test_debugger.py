@@ -186,6 +186,21 @@ def test_a_report_leaves_out_the_reference_solution(tmp_path):
     assert "the hint" in page and "worked = 1" not in page and "--report" not in page
 
 
+def test_a_report_replaces_an_earlier_report_but_no_other_page(tmp_path):
+    answer = tmp_path / "echo.py"
+    answer.write_text("class Echoer: pass")
+    page = tmp_path / "index.html"
+    page.write_text("<!doctype html>mine")
+    with pytest.raises(LearnerError, match="could replace your work"):
+        report.write(page, answer, [])
+    assert page.read_text() == "<!doctype html>mine"
+    page.write_text("")
+    for summary in ("first", "second"):
+        report.write(page, answer, [VerdictCard(Verdict("00.1", Outcome.PASS, f"the {summary} run"))])
+    assert "second run" in page.read_text("utf-8")
+    assert sorted(path.name for path in tmp_path.glob("*.*")) == ["echo.py", "index.html"]
+
+
 def test_a_report_never_replaces_the_answer(tmp_path):
     answer = tmp_path / "raft.py"
     answer.write_text("work = 1")

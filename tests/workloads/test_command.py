@@ -142,6 +142,24 @@ def test_a_node_class_runs_under_faults_and_the_results_are_stored(capsys, tmp_p
     assert {path.name for path in (tmp_path / "store/node-logs").iterdir()} == {"n0.log", "n1.log", "n2.log"}
 
 
+@pytest.mark.parametrize("name", ["results.json", "history.jsonl", "node-logs/n0.log"])
+def test_a_store_does_not_replace_a_file_that_no_run_wrote(capsys, tmp_path, name):
+    (tmp_path / "node-logs").mkdir()
+    (tmp_path / name).write_text('{"valid": "mine"}')
+    with pytest.raises(LearnerError, match="not part of a run"):
+        run(capsys, "-w", "broadcast", "--bin", f"{NODES / 'gossip.py'}:SavesAll", "--store", tmp_path)
+    assert (tmp_path / name).read_text() == '{"valid": "mine"}'
+
+
+def test_a_second_run_replaces_the_stored_one(capsys, tmp_path):
+    (tmp_path / "notes.txt").write_text("mine")
+    args = ("-w", "broadcast", "--bin", f"{NODES / 'gossip.py'}:SavesAll", "--node-count", "1", "--json", *SHORT_RUN)
+    for seed in (1, 2):
+        _, out, _ = run(capsys, *args, "--seed", seed, "--store", tmp_path)
+        assert json.loads((tmp_path / "results.json").read_text()) == json.loads(out)
+    assert {path.name for path in tmp_path.iterdir()} == {"notes.txt", "results.json", "history.jsonl", "node-logs"}
+
+
 def test_log_stderr_shows_the_standard_error_of_nodes(capsys):
     args = ("-w", "echo", "--bin", NODES / "echo.py", "--nodes", "a", "--log-stderr", *SHORT_RUN, "--", "dies")
     status, out, err = run(capsys, *args)
