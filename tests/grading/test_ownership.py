@@ -9,6 +9,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.grading import migration
+from labsupport.grading.review.desk import Desk
 from tests.grading import downloads
 
 CLASS_LIST = 'Student,ID,SIS User ID,SIS Login ID,Section,Lesson 00 (77)\n"Doe, Ann",47,,ann,A,\n'
@@ -65,6 +66,8 @@ def test_a_later_assignment_does_not_replace_a_file_either(tmp_path):
         policy.write('\n[assignments.exam]\npoints = 10\nmarks = "exam.csv"\n')
     with pytest.raises(LearnerError, match="would replace canvas_exam"):
         grade_into(tmp_path)
+    with pytest.raises(LearnerError, match="would replace canvas_exam"):
+        Desk(out, downloads.MODULES).export()
     assert mine.read_text() == "mine"
 
 

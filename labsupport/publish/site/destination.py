@@ -114,7 +114,7 @@ def _from_list_of_entries(out: Path, entries: Collection[str], new: Collection[s
     earlier = {}
     for name in _files_in(out, entries):
         # Moving a file or a folder here keeps its modification time, but sets its ctime.
-        paths = [name, *(folder for folder in Path(name).parents if folder not in folders_of_site)]
+        paths = [Path(name), *(folder for folder in Path(name).parents if folder not in folders_of_site)]
         changed_at = max((out / path).stat().st_ctime_ns for path in paths)
         earlier[name] = [_digest(out / name)] if changed_at <= (out / MANIFEST).stat().st_mtime_ns else []
     return earlier
