@@ -10,7 +10,7 @@ import sys
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import conflicts, edits, handout, inclusion, questions, release
+from labsupport.publish import conflicts, edits, handout, questions, release, selection
 from labsupport.publish.term import Term
 
 
@@ -25,8 +25,8 @@ def main(arguments: argparse.Namespace) -> int:
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
-        choice = inclusion.choose(arguments.include, arguments.for_learners, release.places(root))
-        files = questions.outdated(root, choice.names(root))
+        named = release.included(arguments, root).names | selection.listed(release.shelf(root))
+        files = questions.outdated(root, named)
         if files and arguments.check:
             for path in files:
                 command = f"python3 -m labsupport release --extra {root}"

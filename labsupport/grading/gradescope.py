@@ -32,7 +32,7 @@ from labsupport.grading.policy.file import FILE_NAME as POLICY_FILE
 from labsupport.grading.policy.rules import Assignment, Rules
 from labsupport.grading.reports import tables
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, release
+from labsupport.publish import edition, release, selection
 
 # This maps each script's name in the autograder to its template in this folder.
 SCRIPTS = {"setup.sh": "gradescope_setup.sh", "run_autograder": "gradescope_run.sh"}
@@ -57,12 +57,15 @@ def export(arguments: argparse.Namespace) -> int:
             "This copy of the course has no solutions, and the autograder needs them to test itself.",
             do="run `python3 -m labsupport export` in a clone of the course",
         )
-    course = edition.given_out() | {name: (release.ROOT / name).read_bytes() for name in solved}
+    given = edition.given_out()
+    course = given | {name: (release.ROOT / name).read_bytes() for name in solved}
     files = {f"course/{name}": data for name, data in course.items()}
     for name, here in SCRIPTS.items():
         script = Path(__file__).with_name(here).read_text("utf-8")
         files[name] = script.format(number=lesson.number, seed=seed).encode()
     edition.pack(folder, files)
+    for line in selection.report(selection.shelf_of(release.ROOT), given):
+        print(line, file=sys.stderr)
     print(
         (
             f"Upload {folder}.zip as the autograder of a programming assignment worth {lesson.points} points. "

@@ -1,38 +1,41 @@
-"""Keep an instructor's private files out of a wheel or a source archive. Hatchling loads this file to build one."""
+"""Put the files that learners get into a wheel or a source archive. Hatchling loads this file to build one."""
 
 from __future__ import annotations
 
-import re
 import sys
+import tempfile
 from pathlib import Path
 from typing import Any
+
+README_IN_WHEEL = "labsupport/course_files/README.md"
 
 
 def get_build_hook() -> type:
     """Return the hook's class. Its base class exists only during a build."""
     from hatchling.builders.hooks.plugin.interface import BuildHookInterface  # type: ignore[import-not-found]
 
-    class LeaveOutPrivateFiles(BuildHookInterface):
+    class AddSelectedFiles(BuildHookInterface):
         def initialize(self, version: str, build_data: dict[str, Any]) -> None:
             if version == "editable":
                 return
             sys.path.insert(0, self.root)
-            from labsupport.publish import edition, private, shipped
+            from labsupport.errors import LabError
+            from labsupport.publish import package
 
             root = Path(self.root)
-            found = private.survey(root)
-            patterns = list(map(_pattern, found.withheld))
-            patterns += [f"/{folder}/**/.*" for folder in shipped.FOLDERS]  # No edition has hidden files either.
-            self.build_config.target_config.setdefault("exclude", []).extend(patterns)
-            # `release` has already decided on an edition's files. An artifact overrides the patterns and .gitignore.
-            released = edition.unedited_files(root) - shipped.listed()
-            build_data["artifacts"].extend(map(_pattern, sorted(released)))
-            for line in found.report(freed=released):
-                print(line, file=sys.stderr)
+            is_wheel = self.target_name == "wheel"
+            try:
+                files = package.for_wheel(root) if is_wheel else package.for_source_archive(root)
+            except LabError as error:
+                sys.exit(str(error))
+            self._staging = tempfile.TemporaryDirectory()  # It is removed when the build's process ends.
+            for name, data in files.items():
+                if str(root / name) in self.build_config.force_include:
+                    continue  # pyproject.toml gives this file another place.
+                path = Path(self._staging.name, name)
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(data)
+                path.chmod(0o755 if data.startswith(b"#!") else 0o644)
+                build_data["force_include"][str(path)] = README_IN_WHEEL if is_wheel and name == "README.md" else name
 
-    return LeaveOutPrivateFiles
-
-
-def _pattern(name: str) -> str:
-    """Return the pattern that matches exactly one file or folder, in the syntax of .gitignore."""
-    return "/" + re.sub(r"([^\w/])", r"\\\1", name)
+    return AddSelectedFiles

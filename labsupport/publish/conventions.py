@@ -95,13 +95,17 @@ def to_leftovers(source: str) -> Objection | None:
     return None
 
 
-def text_has_markers(text: str) -> bool:
-    """Return whether a notebook or a page marks anything for instructors, so that it must not be copied as it is."""
-    if re.search(r'"instructor-only"|"solution": ?true', text):
-        return True
-    with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
-        text = "\n".join(map(source_of, json.loads(text)["cells"]))
-    return bool(to_tests(text) or to_leftovers(text))
+def is_marked(name: str, data: bytes) -> bool:
+    """Return whether a file marks a solution, hidden tests or anything else as only for instructors."""
+    text = data.replace(b"\0", b"").decode(errors="replace")  # Without its zeros, UTF-16 has readable markers too.
+    if name.endswith(".ipynb"):
+        with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
+            cells = json.loads(text)["cells"]
+            text = "\n".join(map(source_of, cells))
+            if any("instructor-only" in cell["metadata"].get("tags", ()) for cell in cells):
+                return True
+    is_source = name.endswith((".ipynb", ".md", ".py"))
+    return bool(MARKER.search(text) or (is_source and (to_tests(text) or to_leftovers(text))))
 
 
 def _region_marked_by(line: str) -> str:

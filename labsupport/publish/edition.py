@@ -10,7 +10,7 @@ import os
 import pathlib
 import re
 import zipfile
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
@@ -24,48 +24,41 @@ from labsupport.publish import (
     inclusion,
     lineage,
     navigation,
-    private,
-    question_files,
+    pages,
+    selection,
+    shipped,
     structure,
     term,
     versions,
     workshop,
 )
 from labsupport.publish.conversion import UNEDITED
-from labsupport.publish.private import NOT_GIVEN_OUT
-from labsupport.questions import beside, question
+from labsupport.publish.references import OWN_CHECKS
+from labsupport.publish.selection import file_of
 
 ROOT = locations.COURSE
 
-# The edition contains these files and folders, except for the paths that match `NOT_GIVEN_OUT` or are `private`.
-FOR_LEARNERS = (
-    "README.md",
-    "LICENSE",
-    "requirements.txt",
-    "pyproject.toml",
-    "pytest_labsupport.py",
-    "docker-compose.yml",
-    "Dockerfile",
-    ".devcontainer",
-    "docs",
-    "lessons",
-    "labsupport",
-)
+FOR_LEARNERS = (*selection.TOP_FILES, *shipped.FOLDERS)  # An edition takes its files from these entries.
 # The notebooks link to these pages in lessons/.
 LESSON_PAGES = (glossary.FILE_NAME, "SOURCE_DOCUMENT.md", "TOOLS.md")
 # With these in lessons/, pytest checks the answers.
 LESSON_TESTS = ("conftest.py", "test_exercises.py", "tour/test_with_testbook.py")
-OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 WORKFLOW = ".github/workflows/classroom.yml"
 WORKFLOW_TEMPLATE = locations.PACKAGE / "workspace" / "templates" / "classroom.yml"
 REQUIRED_LINE = re.compile(rb"^ *LAB_REQUIRED:.*$", re.MULTILINE)  # The instructor edits this line of the workflow.
 MANIFEST = "labsupport/publish/manifest.json"  # In an edition, this file maps the name of every other to its digest.
 ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # This is the earliest date that a zip file can store.
-# In Markdown files, these passages are removed, and links to files outside the edition become plain text.
-NOT_FOR_LEARNERS = re.compile(r"<!-- not for learners -->\n.*?<!-- for all -->\n", re.DOTALL)
+# In Markdown files, links to files outside the edition become plain text.
 TEST_COMMAND = re.compile(r"^python3 -m labsupport test\b.*\n", re.MULTILINE)  # An edition has no tests/.
 WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
 PACKAGE_LINK = re.compile(r"\[([^\]]+)\]\(\.\./(labsupport/[^)]*)\)")  # A working folder lacks the package's files.
+RENEWAL = """\
+> **If you already have this course,** keep working in your own folder. Run this command there, with the path of the
+> zip file that you have just downloaded. It brings the changes, and keeps your answers:
+>
+> `python3 -m labsupport update ~/Downloads/{archive}`
+
+"""
 
 
 def chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
@@ -84,54 +77,37 @@ def chosen_lessons(numbers: str | None) -> Sequence[Lesson]:
     return [lesson for lesson in catalogue.assignable() if lesson in chosen]
 
 
-def file_of(lesson: Lesson) -> str:
-    """Return the name of a lesson's notebook in an edition."""
-    return f"lessons/{lesson.notebook}.ipynb"
-
-
 def given_out(
     withheld: Collection[str] = (),
     plan: term.Term | None = None,
     *,
     kept: Collection[str] = (),
-    included: Sequence[inclusion.Included] = (),
+    included: Collection[str] = (),
 ) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no tests or `withheld` notebooks.
 
     Its navigation follows the term `plan`, whose unassigned exercises stay in their notebooks, but do not count.
     It has only the solutions that `plan` hands out. A workshop is not trimmed of the `kept` files.
-    It has the `included` files even if they look private.
+    The instructor has named the `included` files for this edition.
     """
     plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
-    files = _files_of(ROOT, FOR_LEARNERS, locations.notebooks_in(ROOT / "solutions").values())
-    files |= inclusion.contents(included, ROOT)
-    kept = {*kept, *(one.name for one in included)}
-    if checks := catalogue.extra_checks():
-        own = [one for one in catalogue.lessons() if catalogue.notebook_folder(one) == checks.parent]
-        added = _own_files(checks, own, withheld) | inclusion.contents(included, checks.parents[1])
-        kept = {*kept, *added}
-        for name, data in added.items():
-            if files.setdefault(name, data) != data:
-                raise LearnerError(
-                    f"{checks.parents[1] / name} would replace the course's file of that name.", do="rename your file"
-                )
+    chosen = selection.Selection(ROOT, withheld, included)
+    files = dict(chosen.files)
+    kept = {*kept, *(files.keys() - shipped.listed())}
     absent = [one for one in catalogue.lessons() if file_of(one) in withheld or one.number in omitted.lessons]
     omitted = dataclasses.replace(
         omitted, lessons=frozenset(one.number for one in absent), unassigned=plan.unassigned - omitted.deleted
     )
-    files.pop(omissions.FILE, None)
     if record := omitted.text():
         files[omissions.FILE] = record.encode()
-    for lesson in absent:
-        files.pop(file_of(lesson), None)
     present = [omitted.applied_to(one) for one in catalogue.lessons() if one not in absent]
     leads_with_tour = plan.leads_with_tour and not plan.assignments and all(map(catalogue.is_quiz, present))
     _fit_to_class(files, omitted, plan.assignments, leads_with_tour)
     if leads_with_tour or not present:
         files = workshop.trimmed(files, present, kept)
+    files = chosen.final(files)
     handout.add(files, plan)
-    files |= inclusion.record(included)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
     for lesson in (*catalogue.lessons(), *catalogue.TOUR):
         if file_of(lesson) in files:
@@ -145,29 +121,6 @@ def given_out(
             versions.add(known, {name: files[name]})
     files[f"labsupport/publish/{versions.RELEASED_FILE.name}"] = versions.dumps(known).encode()
     return {name: for_learners(name, data) for name, data in files.items()}
-
-
-def _own_files(checks: pathlib.Path, lessons: Sequence[Lesson], withheld: Collection[str]) -> dict[str, bytes]:
-    """Return the files of an instructor's lessons, without the questions and the files of the `withheld` notebooks."""
-    files = _files_of(checks.parents[1], ["lessons"], map(catalogue.solved_notebook, lessons))
-    needed: set[str] = set()
-    waiting: set[str] = set()
-    for lesson in lessons:
-        folder = checks / f"l{lesson.notebook}"
-        handed = question.released(folder).handed
-        if file_of(lesson) in withheld:
-            waiting.update(handed)
-            if (tests := f"{OWN_CHECKS}{folder.name}/{question.FILE_NAME}") in files:  # It quotes the notebook.
-                files[tests] = question.Released(lesson.title, (), {}).text().encode()
-            continue
-        needed.update(handed)
-        if not (lesson.exercises and catalogue.is_quiz(lesson)):  # Only questions have a record of their files.
-            text = "\n".join(map(versions.source_of, json.loads(files[file_of(lesson)])["cells"]))
-            listed = beside.listed(checks.parent)
-            own = listed.keys() - question_files.copies(checks.parents[1]).keys()
-            needed.update(beside.named(text, listed, guessed=own), (name for name in listed if name in text))
-            needed.update(question_files.linked(text))
-    return {name: data for name, data in files.items() if name.removeprefix("lessons/") not in waiting - needed}
 
 
 def _fit_to_class(
@@ -216,25 +169,11 @@ def _fit_to_class(
             files[name] = navigation.notebook_without_links(files[name], absent)
 
 
-def _files_of(root: pathlib.Path, entries: Sequence[str], solved: Iterable[pathlib.Path]) -> dict[str, bytes]:
-    """Return the files that learners get from some entries of the course's folder, or of an instructor's."""
-    places = [root / name for name in entries if (root / name).exists()]
-    paths = [path for place in places for path in (sorted(place.rglob("*")) if place.is_dir() else [place])]
-    found = private.survey(root, entries)
-    names = [str(path.relative_to(root)) for path in paths if path.is_file()]
-    names = [name for name in names if not NOT_GIVEN_OUT.search(name) and not found.kind_of(name)]
-    files = {name: (root / name).read_bytes() for name in names}
-    for path in solved:  # The notebooks in lessons/ may have somebody's answers.
-        name = path.relative_to(root / "solutions").as_posix()
-        files[f"lessons/{name}"] = conversion.generate(path).encode()
-    return files
-
-
 def for_learners(name: str, data: bytes) -> bytes:
     """Return a file's contents for the learners' edition, without instructor-only Markdown passages and links."""
     if not name.endswith(".md"):
         return data
-    text = WITHHELD_LINK.sub(r"\1", NOT_FOR_LEARNERS.sub("", data.decode()))
+    text = WITHHELD_LINK.sub(r"\1", pages.public(name, data).decode())
     if name == "README.md":
         text = TEST_COMMAND.sub("", text)
     return PACKAGE_LINK.sub(r"\1 (`\2`)", text).encode()
@@ -254,27 +193,26 @@ def read_manifest(folder: pathlib.Path) -> dict[str, str]:
     return parse_manifest(path.read_bytes() if path.is_file() else None)
 
 
-def unedited_files(folder: pathlib.Path) -> set[str]:
-    """Return the files that are as ``release`` wrote them to `folder`, or nothing if that is not an edition."""
-    manifest = read_manifest(folder)
-    present = [name for name in manifest if (folder / name).is_file()]
-    names = {name for name in present if digest_in_manifest(name, (folder / name).read_bytes()) == manifest[name]}
-    return names | {MANIFEST} if manifest else names
-
-
 def write(
     folder: pathlib.Path,
     lessons: Collection[Lesson],
     plan: term.Term | None = None,
-    included: Sequence[inclusion.Included] = (),
+    choice: inclusion.Choice | None = None,
+    *,
+    is_first: bool = True,
 ) -> dict[str, bytes]:
     """Create or renew the learners' edition in `folder` and its zip file, and return its files.
 
     The edition has the tour, `lessons` and those that it had before. A lesson with full checks brings the first one.
     Other files in the folder are kept. By default, its `plan` is the same term as before.
 
+    Unpacking a zip file replaces the files of the same name, and with them a learner's answers. So only a first edition
+    unpacks to the folder's plain name, and every other has a digest in its name. Pass `is_first=False` if learners may
+    have an edition that `folder` does not know of.
+
     Raises:
         LearnerError: The folder or the zip file is something else, or a file that would be replaced has been edited.
+            An included file has changed since it was named.
     """
     folder = folder.resolve()
     previous = read_manifest(folder)
@@ -286,8 +224,13 @@ def write(
     withheld = {file_of(lesson) for lesson in optional if lesson not in lessons} - previous.keys()
     plan = plan or term.of_edition(folder)
     plan = dataclasses.replace(plan, leads_with_tour=plan.leads_with_tour or bool(stops))
-    files = given_out(withheld, plan, kept=previous, included=included)
-    if any(name.startswith(OWN_CHECKS) for name in previous) and not any(name.startswith(OWN_CHECKS) for name in files):
+    shelf = selection.shelf_of(ROOT)
+    choice = choice or inclusion.choose((), folder, previous, shelf)
+    if choice.inherited:
+        choice.adopt(needed=selection.Selection(ROOT, withheld).files)
+    files = given_out(withheld, plan, kept=previous, included=choice.names)
+    files |= choice.record(shelf, unchanged=[name for name, _ in _digests(files).items() & previous.items()])
+    if any(name.startswith(OWN_CHECKS) for name in previous) and not catalogue.extra_checks():
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",
             do="pass their folder with --extra again, or choose another folder",
@@ -300,8 +243,12 @@ def write(
     if (ROOT / ".gitignore").is_file():
         files[".gitignore"] = (ROOT / ".gitignore").read_bytes()
     files[WORKFLOW] = _workflow(folder)
-    files |= lineage.renewed(folder, previous, {name: digest_in_manifest(name, data) for name, data in files.items()})
-    manifest = {name: digest_in_manifest(name, data) for name, data in files.items()}
+    has_changed = _digests(files) != previous or files[WORKFLOW] != WORKFLOW_TEMPLATE.read_bytes()
+    is_renewal = bool(previous) and has_changed
+    if is_renewal and "README.md" in files:
+        files["README.md"] = RENEWAL.format(archive=_archive_of(folder).name).encode() + files["README.md"]
+    files |= lineage.renewed(folder, previous, _digests(files))
+    manifest = _digests(files)
     paths = {name: folder / name for name in previous | manifest}
     existing = {name: path for name, path in paths.items() if path.is_file() and path.resolve().is_relative_to(folder)}
     for name, path in existing.items():
@@ -317,8 +264,19 @@ def write(
             existing[name].unlink()
             with contextlib.suppress(OSError):  # An empty folder may still bear a learner's name.
                 os.removedirs(existing[name].parent)
-        _write_files(folder, files, inside=f"{folder.name}/")
+        _write_files(
+            folder, files, inside=f"{unpacked_name(folder, files) if is_renewal or not is_first else folder.name}/"
+        )
     return files
+
+
+def unpacked_name(folder: pathlib.Path, files: Mapping[str, bytes]) -> str:
+    """Return a name for an edition's folder that no edition with other `files` has."""
+    return f"{folder.name}-{versions.digest(files[MANIFEST] + files[WORKFLOW])[:8]}"
+
+
+def _digests(files: Mapping[str, bytes]) -> dict[str, str]:
+    return {name: digest_in_manifest(name, data) for name, data in files.items()}
 
 
 def digest_in_manifest(name: str, data: bytes) -> str:

@@ -21,7 +21,7 @@ from labsupport.files import write_atomically
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
-from labsupport.publish import conventions, conversion, question_files, versions
+from labsupport.publish import conventions, conversion, question_files, references, selection, versions
 from labsupport.publish.question_files import Files
 from labsupport.questions import beside, planning, question, reading
 from labsupport.questions.links import Link
@@ -39,8 +39,8 @@ RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no oth
 def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | None]:
     """Try and list the questions of the instructor's folder `root`. Return the bytes of each file that must change.
 
-    A copy that no notebook hands out any longer gets None, and is to be removed. The notebooks may use the
-    `included` files, although they look private.
+    A copy that no notebook hands out any longer gets None, and is to be removed. The instructor has named the
+    `included` files, so learners get them even if they have a marker, or if the code writes to them.
 
     Raises:
         LearnerError: A notebook is invalid, a solution fails its tests, or a starter passes them.
@@ -48,6 +48,7 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
     lessons = root / "lessons"
     copies = question_files.copies(root)
     own = {name: path for name, path in beside.listed(lessons).items() if name not in copies}
+    initial = {name: path for name, path in own.items() if f"lessons/{name}" in included}
     private = beside.listed(root / "solutions")
     files: dict[Path, bytes | None] = {lessons / name: None for name in copies}
     problems = []
@@ -60,13 +61,13 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
                 conversion.require_supported(cells)
             used = question_files.find(solved, cells, root, own) if solved.public.questions else Files({}, {}, {})
             outputs = question_files.outputs(cells, folder) & set().union(*used)
-            used = used.without(outputs, lessons)
+            used = used.without(outputs, initial)
             question_files.require_fit(used, root, included)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)
             outputs |= trial.outputs(used)
-            used = used.without(outputs, lessons)
+            used = used.without(outputs, initial)
             public = solved.public._replace(questions=used.attached_to(solved.public.questions))
             public = public._replace(questions=[trial.planned(one, used) for one in public.questions])
             problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions, used)]
@@ -81,12 +82,8 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
         for words, names in {
             "learners get": given,
             "only the hidden tests get": used.hidden,
-            "delete these from lessons/, or learners get them too": used.hidden.keys() & own.keys(),
             "taken from lessons/, although solutions/ has another version": [
                 name for name in given.keys() & private.keys() if private[name].read_bytes() != given[name]
-            ],
-            "no longer used, but learners get them until you delete them from lessons/": [
-                name for name, digest in earlier.handed.items() if digest and name in own and name not in given
             ],
             "left out, because your code writes to them": outputs - given.keys(),
         }.items():
@@ -103,7 +100,7 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
         raise LearnerError(
             "\n".join(["Nothing was released.", *problems]),
             do="correct the solution or the tests. If they lack a file, name it in full in a given cell, or move it to "
-            "lessons/",
+            f"lessons/; if the code also writes to it, name it in {selection.LIST}",
         )
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 
@@ -190,7 +187,7 @@ def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iter
 
 def _missing_images(cells: Sequence[conversion.Cell], root: Path, given: Collection[str]) -> Iterator[str]:
     texts = (conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown")
-    for name in question_files.linked("\n".join(LOCAL_IMAGE.findall("\n".join(texts)))):
+    for name in references.linked("\n".join(LOCAL_IMAGE.findall("\n".join(texts)))):
         if name not in given and not any((course / "lessons" / name).exists() for course in (root, locations.COURSE)):
             yield f"learners will not see the image {name} until you save it as lessons/{name}"
 

@@ -28,7 +28,8 @@ def listed(folder: Path) -> dict[str, Path]:
 def named(code: str, files: Mapping[str, Path], guessed: Collection[str] = ()) -> dict[str, Path]:
     """Return those of `files` that `code` imports or has in a string, directly or through such a module.
 
-    For the names in `guessed`, it is enough that a computed name fits, or that their package is imported.
+    For the names in `guessed`, it is enough that a computed name fits, that their package is imported, or that the
+    code runs them as scripts.
     """
     found: dict[str, Path] = {}
     while True:
@@ -41,17 +42,28 @@ def named(code: str, files: Mapping[str, Path], guessed: Collection[str] = ()) -
 
 
 def _names(code: str, name: str, may_guess: bool) -> bool:
+    if may_guess and spells(code, name):
+        return True
     if name.endswith(".py"):
         top, *below = name.removesuffix(".py").split("/")
         words = {"__init__", *re.findall(r"\w+", "\n".join(WHOLE_IMPORT.findall(code)))}
         imported = answer_files.imported_names("\n".join(IMPORT.findall(code)))
         return top in imported and (may_guess or words.issuperset(below))
+    is_computed = any(name.startswith(start) and name.endswith(end) for start, end in PATTERN.findall(code))
+    return (may_guess and is_computed) or _quotes(code, name)
 
+
+def spells(code: str, name: str) -> bool:
+    """Return whether `code` has a file's whole name in strings, or as an argument of a shell command or a magic."""
+    argument = rf"^[ \t]*[!%].*\s(?:\./)?{re.escape(name)}(?!\S)"
+    return _quotes(code, name) or bool(re.search(argument, code, re.MULTILINE))
+
+
+def _quotes(code: str, name: str) -> bool:
     def is_quoted(text: str) -> bool:
         return bool(re.search(rf"""["'](?:\./|\{{\w+\}}/)?{re.escape(text)}/?["']""", code))
 
-    is_computed = any(name.startswith(start) and name.endswith(end) for start, end in PATTERN.findall(code))
-    return (may_guess and is_computed) or is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
+    return is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
 
 
 def encoded(files: Mapping[str, Path]) -> dict[str, str]:
@@ -64,6 +76,7 @@ def key(name: str) -> str:
     return hashlib.sha256(name.encode()).hexdigest()[:12]
 
 
-def with_keys(keys: Collection[str], folder: Path) -> dict[str, Path]:
-    """Return the files below `folder` that have these keys."""
-    return {name: path for name, path in listed(folder).items() if key(name) in keys} if keys else {}
+def with_keys(keys: Collection[str], solutions: Path) -> dict[str, Path]:
+    """Return the files that have these keys, from the folder `solutions` or else from the lessons/ beside it."""
+    files = listed(solutions.with_name("lessons")) | listed(solutions) if keys else {}
+    return {name: path for name, path in files.items() if key(name) in keys}

@@ -19,7 +19,7 @@ import yaml
 from labsupport import cli, locations
 from labsupport.environment import ROOT, container, lab, terminal
 from labsupport.grading import review_advice
-from labsupport.publish import edition
+from labsupport.publish import edition, shelf
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
 from labsupport.workspace import trust
@@ -47,7 +47,7 @@ def test_the_image_can_be_built_from_the_learners_edition():
     assert copied
     for path in [*copied, "Dockerfile", ".devcontainer/devcontainer.json"]:
         assert (ROOT / path).exists()
-        assert path.partition("/")[0] in edition.FOR_LEARNERS and not edition.NOT_GIVEN_OUT.search(path)
+        assert path.partition("/")[0] in edition.FOR_LEARNERS and not shelf.NOT_GIVEN_OUT.search(path)
 
 
 def test_the_image_names_the_debian_packages_of_the_pins():
@@ -118,7 +118,7 @@ def test_jupyter_keeps_its_files_in_the_course_but_its_tokens_in_the_container(i
         )
     assert Path(in_image["JUPYTER_RUNTIME_DIR"]).is_relative_to(tmp_path / "home")
     assert f"{container.FOLDER}/" in (ROOT / ".gitignore").read_text().split()
-    assert edition.NOT_GIVEN_OUT.search(f"{container.FOLDER}/data/notebook_secret")
+    assert shelf.NOT_GIVEN_OUT.search(f"{container.FOLDER}/data/notebook_secret")
 
 
 def test_the_files_that_an_earlier_release_left_in_the_container_are_taken_over_once(in_image, tmp_path):

@@ -9,7 +9,6 @@ import pytest
 from labsupport import cli, environment, practice
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
-from labsupport.publish import private
 from tests.machine import chromium_program
 from tests.problems.programs import PROBLEMS
 
@@ -99,11 +98,6 @@ def test_a_second_run_replaces_a_different_paper_only_on_request(problems, tmp_p
     assert problems("--families", "paxos", "--seed", 7, "--replace") == 0
     assert "could guess" in capsys.readouterr().err
     assert all(page != first[name] for name, page in written(tmp_path).items())
-
-
-def test_a_paper_and_its_key_are_not_among_the_files_for_learners(problems, tmp_path):
-    assert problems("--families", "paxos", "--out", tmp_path / "lessons" / "exam") == 0
-    assert list(private.survey(tmp_path).withheld) == ["lessons/exam/key.html", "lessons/exam/paper.html"]
 
 
 def test_a_repeated_family_gives_new_problems_that_differ_from_the_lessons():

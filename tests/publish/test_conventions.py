@@ -6,7 +6,7 @@ import nbformat
 import pytest
 
 from labsupport.errors import LabError
-from labsupport.publish import conversion, private
+from labsupport.publish import conventions, conversion
 
 KINDS = ("code", "markdown", "raw")
 SOLUTION = "### BEGIN SOLUTION\nSecret\n### END SOLUTION"
@@ -117,13 +117,7 @@ def test_ordinary_text_is_published(source):
 
 
 @pytest.mark.parametrize("source", [SOLUTION, MARK_SCHEME, HIDDEN_TESTS, "### AUTOTEST f(3)", "x = 1  # SOLUTION"])
-def test_a_marked_file_is_not_copied_for_learners(tmp_path, source):
-    lessons = tmp_path / "lessons"
-    lessons.mkdir()
-    (lessons / "quiz.ipynb").write_text(solved("code", source))
-    (lessons / "quiz.md").write_text(source)
-    (lessons / "plain.ipynb").write_text(solved("code", "x = 1"))
-    found = private.survey(tmp_path)
-    found.copy("lessons", tmp_path / "site", without=())
-    assert [path.name for path in (tmp_path / "site").iterdir()] == ["plain.ipynb"]
-    assert found.added == ["lessons/plain.ipynb"]
+def test_a_marker_is_found_in_a_notebook_and_in_a_page(source):
+    assert conventions.is_marked("quiz.ipynb", solved("code", source).encode())
+    assert conventions.is_marked("quiz.md", source.encode())
+    assert not conventions.is_marked("plain.ipynb", solved("code", "x = 1").encode())

@@ -124,15 +124,13 @@ def test_editing_undoing_and_merging_solved_notebooks_needs_no_backup(course):
     assert not (course / "backups").exists()
 
 
-def test_own_notebooks_stay_in_lessons_and_are_given_out_unless_they_copy_a_lesson(course):
+def test_own_notebooks_stay_in_lessons_and_are_not_given_out(course):
     (course / "lessons/lecture5.ipynb").write_text('{"cells": []}')
-    assert run(check=True) == 0
     shutil.copy(course / GENERATED, course / "lessons/demo.ipynb")
     before = snapshot(course)
-    run()
+    assert run() == run(check=True) == 0
     assert snapshot(course) == before
-    assert {name for name in edition.given_out() if name.endswith(".ipynb")} == {GENERATED, "lessons/lecture5.ipynb"}
-    assert run(check=True) == 1
+    assert {name for name in edition.given_out() if name.endswith(".ipynb")} == {GENERATED}
 
 
 def test_a_marked_answer_in_markdown_reaches_no_generated_file(course):
@@ -232,8 +230,6 @@ def test_the_tour_is_generated_with_its_links_and_an_answer_in_it_is_backed_up(c
     [backup] = course.glob(f"backups/*/lessons/{TOUR}")
     assert sources(backup)["x-T-1"] == "mine = 1"
     assert run(check=True) == 0
-    shutil.copy(backup, generated.with_stem("mine"))
-    assert run(check=True) == 1
     change(generated, "links", source="Edited in the wrong folder")
     assert str(solved_tour) in refusal(course)
 

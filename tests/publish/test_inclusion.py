@@ -6,20 +6,19 @@ import argparse
 import json
 import random
 import re
-import shutil
+import zipfile
 
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish import edition, inclusion, release, shipped
+from labsupport.publish import edition, inclusion, release, selection, shipped
+from tests.publish.editing import append, change, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
-from tests.publish.test_private import ANSWER, FORMATS, put_on_record, write
-from tests.questions.authoring import NAME, labsupport, save, solution, text
+from tests.publish.test_selection import MARKED, notebook, write
+from tests.questions.authoring import NAME, hidden, labsupport, save, solution, text
+from tests.workspace.editions import snapshot
 
-MARKS = b"learner,mark,comment\nAda,1,\n"
-QUOTE = b"Write below ### BEGIN SOLUTION"
-PAPER = b'</style></head><body class="paper"><main><h1>'
-WEEK = {"lessons/week1/example.ipynb": ANSWER, "lessons/week1/data.csv": b"1", "lessons/week1/images/a b.png": b"2"}
+WEEK = {"lessons/week1/how.txt": MARKED, "lessons/week1/data.csv": b"1", "lessons/week1/images/a b.png": b"2"}
 
 
 @pytest.fixture
@@ -34,77 +33,53 @@ def hand_out(course, capsys, monkeypatch):  # noqa: F811
         printed = capsys.readouterr().out
         names = {name for name in edition.read_manifest(course / "edition") if name.startswith(("lessons/", "docs/"))}
         names -= shipped.listed()
-        lines = re.findall(r"^included your (.*)/(.*?)(?: because of --include.*)?$", printed, re.MULTILINE)
+        lines = re.findall(r"^included your (.*)/(.*?)$", printed, re.MULTILINE)
         assert sorted(f"{folder}/{file}" for folder, files in lines for file in files.split(", ")) == sorted(names)
         return names, printed
 
     return run
 
 
-def test_a_notebook_in_solutions_is_listed_on_every_run(course, hand_out):  # noqa: F811
-    write(course, {"solutions/exam.ipynb": b'{"cells": [], "metadata": {}, "nbformat": 4, "nbformat_minor": 5}'})
-    assert hand_out()[0] == hand_out()[0] == {"lessons/exam.ipynb"}
+@pytest.mark.parametrize("word", ["lessons/exam.ipynb", "exam.ipynb"])
+def test_a_notebook_in_solutions_goes_out_once_it_is_named_and_without_its_solution(course, hand_out, word):  # noqa: F811
+    write(course, {"solutions/exam.ipynb": notebook(text_cell("a", solution("SECRET")))})
+    assert hand_out(word)[0] == hand_out()[0] == {"lessons/exam.ipynb"}
+    assert b"SECRET" not in (course / "edition/lessons/exam.ipynb").read_bytes()
+    names, printed = hand_out("none")
+    assert names == set() and "left out lessons/exam.ipynb" in printed
 
 
-def test_a_folder_frees_the_neighbors_and_the_recognized_file_must_be_named(course, hand_out):  # noqa: F811
+def test_a_folder_stands_for_its_present_files_without_a_marker(course, hand_out):  # noqa: F811
     write(course, WEEK)
     names, printed = hand_out()
-    assert names == set() and "--include PATH" in printed
-    names, printed = hand_out("lessons/week1")
-    assert names == WEEK.keys() - {"lessons/week1/example.ipynb"}
-    assert "left out the rest of lessons/week1/ (example.ipynb)" in printed
-    names, printed = hand_out(str(course / "lessons/week1/example.ipynb"))
-    assert names == WEEK.keys() and "left out" not in printed
-    write(course, {"lessons/week1/example.ipynb": ANSWER + b"\n"})
-    names, printed = hand_out()
-    assert names == WEEK.keys() and "warning: lessons/week1/example.ipynb has changed" in printed
+    assert names == set() and "left out lessons/week1/\n" in printed and "--include PATH" in printed
+    assert hand_out("lessons/week1")[0] == WEEK.keys() - {"lessons/week1/how.txt"}
+    write(course, {"lessons/week1/marks.csv": b"Ada"})
+    assert hand_out(str(course / "lessons/week1/how.txt"))[0] == hand_out()[0] == WEEK.keys()
     assert hand_out("none", "lessons/week1/data.csv")[0] == {"lessons/week1/data.csv"}
     names, printed = hand_out("none")
-    assert names == set() and "replace every copy" in printed
-    assert not (course / "edition" / inclusion.FILE).exists()
+    assert names == set() and "no longer has lessons/week1/data.csv" in printed
+    assert not (course / "edition/lessons/week1").exists()
 
 
-def test_a_folder_frees_nothing_that_was_graded_or_that_a_command_wrote(course, hand_out):  # noqa: F811
-    write(course, WEEK | {"lessons/week1/graded/essay.txt": b"Ada's", "lessons/week1/graded/b.txt": b"Ben's"})
-    put_on_record(course, "lessons/week1/graded")
-    shutil.copytree(FORMATS[3], course / "lessons/week1/marks")
-    others = ["in/ada.ipynb", "in/essay.txt", "in/images/a.png", "copy/run_autograder", "copy/solution.py"]
-    write(course / "lessons/week1", {name: ANSWER if name.endswith(".ipynb") else b"x" for name in others})
-    write(course / "lessons/week1", {"amesada_101_9001_work.ipynb": ANSWER, "bellben_102_9002_essay.pdf": b"x"})
-    (course / "lessons/week1/link.txt").symlink_to(course / ".gitignore")
-    folders = ("", "graded", "marks", "marks/record", "copy", "in/images")
-    names, printed = hand_out("lessons", *(f"lessons/week1/{folder}" for folder in folders))
-    assert names == {f"lessons/week1/{name}" for name in ("data.csv", "images/a b.png", "in/images/a.png")}
-    assert "--include lessons/week1/marks/ adds nothing" in printed
+@pytest.mark.parametrize("is_linked", [False, True])
+def test_the_real_exam_cannot_take_a_practice_papers_place(course, hand_out, is_linked):  # noqa: F811
+    write(course, {"docs/paper.html": b"Practice", "README.md": b"[Paper](docs/paper.html)" * is_linked})
+    hand_out("docs/paper.html")
+    before = snapshot(course / "edition"), (course / "edition.zip").read_bytes()
+    write(course, {"docs/paper.html": b"Final"})
+    for _ in range(2):
+        with pytest.raises(LearnerError, match=r"have changed.*docs/paper\.html"):
+            hand_out()
+    assert (snapshot(course / "edition"), (course / "edition.zip").read_bytes()) == before
+    assert hand_out("docs/paper.html")[0] == hand_out()[0] == {"docs/paper.html"}
 
 
-@pytest.mark.parametrize(
-    "before, after", [(b"1", MARKS), (b"1", ANSWER), (QUOTE, MARKS), (QUOTE, ANSWER), (PAPER, PAPER + b"Final")]
-)
-def test_a_remembered_file_that_has_become_something_else_stays_out(course, hand_out, before, after):  # noqa: F811
-    write(course, WEEK | {"lessons/week1/file": before})
-    assert hand_out("lessons/week1/file")[0] == {"lessons/week1/file"}
-    write(course, {"lessons/week1/file": after})
-    names, printed = hand_out()
-    assert names == set() and "--include no longer applies to lessons/week1/file" in printed
-    assert "replace every copy" not in printed  # Learners never got what the file holds now.
-
-
-@pytest.mark.parametrize("before, again", [(PAPER, ["lessons/week1/file"]), (b"1", ["lessons/week1"]), (b"1", [])])
-def test_every_change_of_an_included_file_gets_one_warning(course, hand_out, before, again):  # noqa: F811
-    write(course, WEEK | {"lessons/week1/file": before})
-    assert "warning" not in hand_out("lessons/week1/file")[1]
-    write(course, {"lessons/week1/file": before + b"Final"})
-    assert "warning: lessons/week1/file has changed" in hand_out(*again)[1]
-    assert "warning" not in hand_out(*again)[1]
-
-
-def test_a_remembered_file_stays_out_once_it_is_graded_or_a_link(course, hand_out):  # noqa: F811
+def test_a_remembered_file_that_has_become_a_link_is_withdrawn(course, hand_out):  # noqa: F811
     write(course, WEEK)
-    hand_out("lessons/week1/example.ipynb", "lessons/week1/data.csv")
+    hand_out("lessons/week1/data.csv")
     (course / "lessons/week1/data.csv").unlink()
     (course / "lessons/week1/data.csv").symlink_to(course / ".gitignore")
-    put_on_record(course, "lessons/week1")
     assert hand_out()[0] == set()
 
 
@@ -129,22 +104,66 @@ def test_a_path_that_cannot_be_included_is_refused(course, hand_out, word, messa
     assert not (course / "edition").exists()
 
 
-def test_naming_what_was_not_withheld_says_so(course, hand_out):  # noqa: F811
-    write(course, {"lessons/data/a.csv": b"1"})
-    printed = hand_out("lessons/data/a.csv", "lessons/data")[1]
-    assert "lessons/data/a.csv was not withheld" in printed and "lessons/data adds nothing" in printed
+def as_written_by_1_9(folder, included):
+    """Turn an edition into one of 1.9.0, which remembered only the `included` files, and none of the others."""
+    manifest = edition.read_manifest(folder)
+    del manifest[inclusion.FILE]
+    (folder / inclusion.FILE).unlink()
+    record = json.dumps(dict.fromkeys(included, "51f3a0c2d9e7b864")).encode()
+    manifest[inclusion.FILE_OF_1_9] = edition.digest_in_manifest(inclusion.FILE_OF_1_9, record)
+    write(folder, {inclusion.FILE_OF_1_9: record, edition.MANIFEST: json.dumps(manifest).encode()})
 
 
-def test_check_accepts_an_included_handout(course, hand_out):  # noqa: F811
-    write(course, {"lessons/handout.md": QUOTE})
-    assert hand_out("lessons/handout.md", check=True)[0] == {"lessons/handout.md"}
+def test_an_edition_of_1_9_keeps_its_unchanged_files_as_if_they_were_named(course, hand_out):  # noqa: F811
+    files = WEEK | {"docs/syllabus.md": b"[Solutions](../solutions/)", "lessons/linked.png": b"1"}
+    write(course, files)
+    append(course / SOLVED, text_cell("ours", "![](linked.png) [How](week1/how.txt)"))
+    hand_out(*files)
+    as_written_by_1_9(course / "edition", ["lessons/week1/how.txt"])
+    write(course, {"lessons/week1/data.csv": b"marks", "lessons/new.csv": b"1", "lessons/linked.png": b"2"})
+    with pytest.raises(LearnerError, match=r"have changed.*: lessons/week1/data\.csv\n"):
+        hand_out()
+    write(course, WEEK)
+    names, printed = hand_out()
+    assert names == files.keys() and "kept docs/syllabus.md" in printed
+    write(course, {"lessons/linked.png": b"3"})  # A file that a lesson needs stays free to change.
+    assert hand_out()[0] == files.keys()
 
 
-def test_a_workshop_has_a_linked_picture_with_a_space_and_an_included_one(course, hand_out):  # noqa: F811
-    write(course, {f"lessons/images/{name}.png": b"x" for name in ("our cluster", "named", "unused")})
-    write(course, {"docs/plan.md": b"![](../lessons/images/our%20cluster.png)"})
-    names = hand_out("lessons/images/named.png", lessons="tour")[0]
-    assert names == {"docs/plan.md", "lessons/images/our cluster.png", "lessons/images/named.png"}
+def top_folder(archive):
+    with zipfile.ZipFile(archive) as file:
+        [name] = {name.partition("/")[0] for name in file.namelist()}
+        return name, file.read(f"{name}/README.md")
+
+
+def test_a_zip_file_unpacks_to_another_folder_than_one_with_other_content(course, hand_out):  # noqa: F811
+    write(course, {"README.md": b"# Course\n"})
+    workflow = course / "edition" / edition.WORKFLOW
+    edits = [
+        lambda: change(course / SOLVED, "smallest", source="Corrected"),
+        lambda: change(course / SOLVED, "smallest", source="Corrected again"),
+        lambda: workflow.write_bytes(edition.REQUIRED_LINE.sub(b'  LAB_REQUIRED: "00"', workflow.read_bytes())),
+    ]
+    for _ in range(2):
+        hand_out()
+        name, readme = top_folder(course / "edition.zip")
+        assert name == "edition" and readme.startswith(b"# Course\n")
+    folders = {"edition"}
+    for edit in edits:
+        edit()
+        hand_out()
+        name, readme = top_folder(course / "edition.zip")
+        assert name not in folders and readme.count(b"labsupport update ~/Downloads/edition.zip") == 1
+        assert readme.index(b"update") < readme.index(b"# Course")
+        folders.add(name)
+        archive = (course / "edition.zip").read_bytes()
+        hand_out()
+        assert (course / "edition.zip").read_bytes() == archive
+
+
+def release_questions(tmp_path, *options, lessons="60", status=0):
+    folders = ("--extra", tmp_path / "ours", "--for-learners", tmp_path / "edition")
+    return labsupport("release", *folders, "--lessons", lessons, *options, status=status)
 
 
 def test_the_pictures_that_a_question_links_to_go_out_and_no_other(tmp_path):
@@ -152,49 +171,64 @@ def test_the_pictures_that_a_question_links_to_go_out_and_no_other(tmp_path):
     write(tmp_path / "ours", pictures)
     links = '![](our%20cluster.png) ![](<our ring.png>) <img src="our shop.png">\n' + solution("![](our%20key.png)")
     save(tmp_path / "ours/solutions" / NAME, [text(links), solution("n = 3"), "assert n == 3"])
-    labsupport("release", "--extra", tmp_path / "ours", "--for-learners", tmp_path / "edition", "--lessons", "60")
+    release_questions(tmp_path, lessons="tour")
+    assert [name for name in edition.read_manifest(tmp_path / "edition") if re.search("/our |lab_checks", name)] == []
+    release_questions(tmp_path)
     given = {path.stem for path in tmp_path.glob("edition/lessons/our *")}
     assert given == {"our cluster", "our ring", "our shop"}
 
 
-def test_a_question_can_use_included_files(tmp_path):
-    write(tmp_path / "ours", WEEK | {"lessons/how.md": QUOTE})
-    links = text("[How](how.md) ![](no%20such.png)")
-    cells = [links, "n = open('week1/data.csv').read()", solution("m = int(n)"), "assert m == 1"]
-    save(tmp_path / "ours/solutions" / NAME, cells)
-    command = ("release", "--extra", tmp_path / "ours", "--for-learners", tmp_path / "edition", "--lessons", "60")
-    assert "--include PATH" in labsupport(*command, status=2)
-    labsupport(*command, "--include", "lessons/week1", "lessons/how.md")
-    assert "will not see the image no such.png" in labsupport(*command)
-    assert {"lessons/week1/data.csv", "lessons/how.md"} < edition.read_manifest(tmp_path / "edition").keys()
+def test_a_question_gets_a_marked_file_or_one_that_it_writes_only_if_that_is_named(tmp_path):
+    write(tmp_path / "ours", WEEK | {"lessons/log.txt": b"1"})
+    links = text("[How](week1/how.txt) ![](no%20such.png)")
+    given = "n = open('log.txt').read()\nprint(2, file=open('log.txt', 'a'))"
+    save(tmp_path / "ours/solutions" / NAME, [links, given, solution("m = int(n)"), "assert m == 1"])
+    assert "--include PATH" in release_questions(tmp_path, status=2)
+    assert selection.LIST in release_questions(tmp_path, "--include", "lessons/week1/how.txt", status=2)
+    write(tmp_path / "ours", {selection.LIST: b"lessons/log.txt"})
+    release_questions(tmp_path, "--include", "lessons/week1/how.txt")
+    assert "will not see the image no such.png" in release_questions(tmp_path)
+    names = edition.read_manifest(tmp_path / "edition").keys()
+    assert {"lessons/log.txt", "lessons/week1/how.txt"} < names and "lessons/week1/data.csv" not in names
+
+
+@pytest.mark.parametrize("places", [["lessons"], ["lessons", "solutions"]], ids="+".join)
+def test_a_file_that_only_hidden_tests_read_stays_out_and_still_grades(tmp_path, places):
+    write(tmp_path / "ours", {f"{place}/expected.txt": b"7" for place in places})
+    save(tmp_path / "ours/solutions" / NAME, [solution("n = '7'"), hidden("assert n == open('expected.txt').read()")])
+    release_questions(tmp_path)
+    assert [path for path in (tmp_path / "edition/lessons").rglob("*.*") if b"expected.txt" in path.read_bytes()] == []
+    assert not (tmp_path / "edition/lessons/expected.txt").exists()
+    book = json.loads((tmp_path / "edition/lessons" / NAME).read_bytes())
+    next(cell for cell in book["cells"] if "exercise" in cell["metadata"].get("tags", ()))["source"] = "n = '7'"
+    write(tmp_path, {f"week/ada/{NAME}": json.dumps(book).encode()})
+    labsupport(
+        "grade", tmp_path / "week", "--out", tmp_path / "results", "--extra", tmp_path / "ours", "--allow-unsandboxed"
+    )
+    assert json.loads((tmp_path / "results/grades.json").read_bytes())["learners"][0]["points"] == 1
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_over_a_term_learners_get_only_what_is_harmless_or_was_named(course, hand_out, seed):  # noqa: F811
+def test_over_a_term_learners_get_only_the_content_that_was_named(course, hand_out, seed):  # noqa: F811
     generator = random.Random(seed)
     folders = ["lessons/a/", "lessons/a/b/", "docs/c/"]
     paths = [f"{folder}{name}" for folder in ("lessons/", *folders) for name in ("x.txt", "y z.txt")]
-    files, overruled = {}, {}
-
-    def is_beside_submission(name, below=""):
-        around = [folder for folder in folders if name.startswith(folder) and not below.startswith(folder)]
-        return any(data == ANSWER and other.startswith(tuple(around)) for other, data in files.items())
-
+    files, approved = {}, {}
     for _ in range(10):
-        files |= {
-            name: generator.choice([b"1", b"2", b"3", ANSWER, MARKS, QUOTE]) for name in generator.sample(paths, 3)
-        }
+        files |= {name: generator.choice([b"1", b"2", MARKED]) for name in generator.sample(paths, 2)}
         write(course, files)
         present = [name for name in (*folders, *paths, "none") if name == "none" or (course / name).exists()]
         words = generator.sample(present, generator.randrange(3))
-        harmless = {name for name, data in files.items() if data.isdigit()}
-        still = {name: data for name, data in overruled.items() if name in harmless or files[name] == data}
-        overruled = {} if "none" in words else still
+        wanted = {} if "none" in words else dict(approved)
         for word in words:
-            inside = (name for name in harmless if name.startswith(word) and is_beside_submission(name))
-            freed = [word] if word in files else [name for name in inside if not is_beside_submission(name, word)]
-            overruled |= {name: files[name] for name in freed}
+            named = [word] if word in files else [one for one in files if one.startswith(word) and files[one] != MARKED]
+            wanted |= {name: files[name] for name in named}
 
-        assert hand_out(*words)[0] == {name for name in harmless if not is_beside_submission(name)} | overruled.keys()
-        record = course / "edition" / inclusion.FILE
-        assert set(json.loads(record.read_bytes()) if record.exists() else ()) == overruled.keys()
+        if wanted.items() <= files.items():
+            assert hand_out(*words)[0] == wanted.keys()
+            approved = wanted
+        else:
+            with pytest.raises(LearnerError, match="have changed"):
+                hand_out(*words)
+        handed = {name: course / "edition" / name for name in paths}
+        assert {name: path.read_bytes() for name, path in handed.items() if path.exists()} == approved

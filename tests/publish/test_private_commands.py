@@ -1,8 +1,7 @@
-"""No way of handing out the course includes what an instructor's commands have read or written inside it."""
+"""Each of the four outputs has the files that an adapted lesson needs, and none of the instructor's other files."""
 
 from __future__ import annotations
 
-import argparse
 import io
 import os
 import re
@@ -18,39 +17,27 @@ import nbformat
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
-from labsupport import cli
-from labsupport.publish import shipped
+from labsupport.publish import selection, shipped
 from tests import given
-from tests.packaging.test_installed import uv
+from tests.packaging.test_installed import RUN_NOTEBOOK, install, uv
+from tests.publish.editing import append, change, text_cell
+from tests.publish.test_selection import code_cell, write
 
-# These are the arguments with which each command runs in lessons/. They use every option that takes a path.
-RUNS = {
-    "grade": [
-        "download.zip inbox loose.py --out marks --class list.csv --changes edits.csv --extra ../../ours --only 00.1"
-        " --allow-unsandboxed",
-    ],
-    "release": ["--for-learners solved --lessons 00,60 --solutions 00 60 --extra ../../ours"],
-    "problems": ["--out exam --families paxos,faulty-rpc"],
-    "lectures": ["--lessons 00"],
-    "export": ["gradescope 00 --out autograder"],
-    "site": ["--out website --cache cache --lessons 00"],
-}
-NEEDS_NO_RUN = {
-    "review": "It writes only into the results folder of `grade`.",
-    "grade-worker": "It writes only into temporary folders.",
-    "grade --tls-ca": "It reads a public certificate.",
-    "release --term": "It reads the term.toml of a results folder.",
-}
-# These are a learner's name and answer, a hidden test, a solution, and parts of an exam's key and of a lecture.
-SECRET = re.compile(
-    rb"Zelda|zelda|PLANTED_(?:ANSWER|COMMENT|TEST|SOLUTION)|<title>Key: Distributed|\"lecture_digest\": \"\w"
-    rb"|id=\"reference-x|Compare with the reference solution to \d"
-)
-OWN = {
+SECRET = re.compile(rb"PLANTED_")
+LESSON = "00_start_here.ipynb"
+PRIVATE = ("marks.csv", "notes on learners.md", "exam/Final.docx", "key.py", "Untitled.ipynb", "raft.py", "settings.py")
+NEEDED = {
     "lessons/data/latencies.csv": b"ms\n12\n",
-    "lessons/images/campus.png": b"picture",
-    "lessons/tools.py": b"N = 3\n",
+    "lessons/images/our campus.png": b"picture",
+    "lessons/idl/ledger.proto": b'syntax = "proto3";\nmessage Entry { int32 ms = 1; }\n',
+    "docs/syllabus.md": b"# Syllabus\r\n<!-- not for learners -->\r\nPLANTED_SEED\r\n<!-- for all -->\r\n",
 }
+ADAPTATION = """\
+from grpc_tools import protoc
+from labsupport import course_file
+assert protoc.main(["protoc", f"-I{course_file('idl')}", "--python_out=.", "ledger.proto"]) == 0
+import ledger_pb2
+assert ledger_pb2.Entry(ms=int(open("data/latencies.csv").read().split()[1])).ms == 12"""
 QUIZ = (
     "def majority(n):\n    ### BEGIN SOLUTION\n    return n // 2 + 1  # PLANTED_SOLUTION\n    ### END SOLUTION",
     "assert majority(3) == 2\n### BEGIN HIDDEN TESTS\nassert majority(4) == 3, 'PLANTED_TEST'\n### END HIDDEN TESTS",
@@ -65,7 +52,9 @@ cli.programs.bring = lambda packages: None
 recordings.is_recorded = lambda *_: True
 recordings._run = lambda *_: {}
 builder._run_sphinx = lambda source, html, static: shutil.copytree(source, html / "sources") and ""
-lite.build = lambda recorded, out, cache: (lite._write_lessons(recorded, out), lite.course_wheel.write(out, recorded))
+lite.build = lambda recorded, files, out, cache: (
+    lite._write_lessons(recorded, files, out), lite.course_wheel.write(out, recorded)
+)
 """
 HAS_SITE = sys.version_info >= (3, 11)
 
@@ -81,14 +70,8 @@ def labsupport(course, command, arguments):
         capture_output=True,
         text=True,
     )
-    assert done.returncode in (0, int(command == "grade")), done.stdout + done.stderr
+    assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
-
-
-def write(folder, files):
-    for name, data in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_bytes(data)
 
 
 def unpacked(name, data):
@@ -107,96 +90,92 @@ def unpacked(name, data):
 
 
 def assert_clean(folder):
-    """Assert that nothing below `folder` has a secret, or the name of something private. Return the files' names."""
+    """Assert that nothing below `folder` has a secret. Return the files' names."""
     paths = [path for path in folder.rglob("*") if path.is_file()]
     files = dict(pair for path in paths for pair in unpacked(str(path.relative_to(folder)), path.read_bytes()))
     assert [name for name, data in files.items() if SECRET.search(name.encode() + data)] == []
-    private = r"/(?:marks|inbox|solved|exam|slides|autograder|website|cache|download|list|edits|loose|moved-\w+)[/.]"
-    assert [
-        name for name in files if re.search(rf"(?:^|/)(?:lessons|docs|labsupport)(?:/images|/idl)?{private}", name)
-    ] == []
     return list(files)
 
 
 @pytest.fixture(scope="module")
 def course(tmp_path_factory):
-    """Return a course without Git in which every command has run. Copies of their files lie in its other folders."""
+    """Return a course without Git, with an adapted and rehearsed lesson, and with private files in every folder."""
     course = given.copy_course(tmp_path_factory.mktemp("private") / "course", "tests/")
-    lessons = course / "lessons"
     ours = course.with_name("ours")
     quiz = new_notebook(cells=[new_markdown_cell("# Quorums"), *map(new_code_cell, QUIZ)])
     write(ours, {"solutions/60_quorums.ipynb": nbformat.writes(quiz).encode()})
-    notebook = nbformat.read(given.path("lessons/00_start_here.ipynb"), 4)
-    notebook.cells.append(new_code_cell("PLANTED_ANSWER = 1"))
-    answer = nbformat.writes(notebook).encode()
-    with zipfile.ZipFile(lessons / "download.zip", "w", zipfile.ZIP_DEFLATED) as download:
-        download.writestr("Zelda Ames/work.ipynb", answer)
-    submitted = {
-        "inbox/Zelda Bell/work.ipynb": answer,
-        "inbox/Zelda Bell/tools.py": OWN["lessons/tools.py"],
-        "inbox/Zelda Cole/essay.txt": b"PLANTED_ANSWER",
-        "loose.py": b"from labsupport import Node\nclass RaftNode(Node):\n    PLANTED_ANSWER = 1\n",
-        "list.csv": b"name\nZelda Ames\nZelda Bell\nZelda Cole\n",
-        "edits.csv": b"learner,lesson,points,late,comment\nZelda Ames,00,1,,PLANTED_COMMENT\n",
-    }
-    write(lessons, submitted)
-    write(course, OWN)
     labsupport(course, "release", "--extra ../../ours")
-    for command, runs in RUNS.items():
-        for arguments in runs if HAS_SITE or command != "site" else ():
-            labsupport(course, command, arguments)
-    shutil.copytree(course / "lectures", lessons / "slides")
-
-    originals = [lessons / name for name in ("marks", "inbox", "exam", "slides", "download.zip", "loose.py")]
-    originals += [lessons / "marks" / name for name in ("grades.csv", "grades.json", "index.html", "learners")]
-    for folder in (course / "docs", course / "labsupport", lessons / "images", lessons / "idl", ours / "lessons"):
-        for number, path in enumerate(originals):
-            (shutil.copytree if path.is_dir() else shutil.copy)(path, folder / f"moved-{number}{path.suffix}")
+    write(course, NEEDED | {selection.LIST: b"docs/syllabus.md\n"})
+    append(course / "solutions" / LESSON, text_cell("picture", "![Our campus](../lessons/images/our%20campus.png)"))
+    append(course / "solutions" / LESSON, code_cell("adaptation", ADAPTATION))
+    labsupport(course, "release", "")
+    change(course / "lessons" / LESSON, "x-00-1", source="PLANTED_ANSWER = 1")
+    folders = [*shipped.FOLDERS, "lessons/images", "lessons/idl", "lessons/examples", "docs/terms"]
+    for folder in (*folders, "../ours/lessons", "../ours/lessons/lab_checks/l60_quorums"):
+        write(course / folder, dict.fromkeys(PRIVATE, b"PLANTED_FILE = 1"))
+    draft = new_notebook(cells=[new_markdown_cell("PLANTED_EXAM")])
+    write(course, {"solutions/draft.ipynb": nbformat.writes(draft).encode()})
     return course
 
 
-def test_every_command_of_an_instructor_and_every_path_that_it_takes_is_covered():
-    parsers = {}
-    cli._offer_instructors(lambda name, *_, **__: parsers.setdefault(name, argparse.ArgumentParser()))
-    assert {*RUNS, *(name for name in NEEDS_NO_RUN if " " not in name)} == set(parsers)
-    for command, runs in RUNS.items():
-        options = [action.option_strings[0] for action in parsers[command]._actions if action.type is Path]
-        unused = [f"{command} {option}" for option in options if option not in " ".join(runs).split()]
-        assert set(unused) <= set(NEEDS_NO_RUN)
+def has_all(names, prefix):
+    return all(any(name.endswith(prefix + needed) for name in names) for needed in NEEDED)
+
+
+def run_adaptation(python, lessons):
+    """Run the cell that the instructor has added, as it is in the learner's notebook."""
+    cells = [cell for cell in nbformat.read(lessons / LESSON, 4).cells if cell.id == "adaptation"]
+    nbformat.write(new_notebook(cells=cells), lessons / "adaptation.ipynb")
+    variables = {"PYTHONPATH": str(lessons.parent), "PATH": f"{Path(python).parent}:{os.environ['PATH']}"}
+    command = [python, "-c", RUN_NOTEBOOK, "adaptation.ipynb"]
+    done = subprocess.run(command, cwd=lessons, env=os.environ | variables, capture_output=True, text=True)
+    assert done.returncode == 0 and len(cells) == 1, done.stderr
 
 
 @pytest.mark.parametrize("options", ["", "--lessons tour", "--lessons tour,60 --extra ../../ours"])
-def test_an_edition_has_nothing_private_and_the_instructor_sees_what_else_it_has(course, tmp_path, options):
-    printed = labsupport(course, "release", f"--for-learners {tmp_path / 'edition'} {options}")
-    names = assert_clean(tmp_path)
-    assert {"edition/lessons/data/latencies.csv", "edition/lessons/tools.py"} < set(names)
-    assert "left out lessons/marks/, because it holds marks" in printed
-    assert "left out lessons/download.zip, because" in printed
-    included = re.findall("^included your (.*)", printed, re.MULTILINE)
-    quiz = ["lessons/60_quorums.ipynb", "lessons/lab_checks/l60_quorums/lesson.py"]
-    included = [
-        f"{line.rpartition('/')[0]}/{file}" for line in included for file in line.rpartition("/")[2].split(", ")
-    ]
-    expected = [*OWN, *quiz, "lessons/lab_checks/l60_quorums/questions.json"]
-    assert sorted(included) == sorted(name for name in expected if f"edition/{name}" in names)
+def test_an_edition_has_nothing_private(course, tmp_path, options):
+    copy = shutil.copytree(course.parent, tmp_path / "copy") / "course"  # `release` replaces the rehearsed notebook.
+    printed = labsupport(copy, "release", f"--for-learners {tmp_path / 'out/edition'} {options}")
+    names = assert_clean(tmp_path / "out")
+    assert "included your docs/syllabus.md" in printed and "left out docs/Untitled.ipynb" in printed
+    assert has_all(names, "edition/") == (not options)
+    if not options:
+        run_adaptation(sys.executable, tmp_path / "out/edition/lessons")
 
 
 def test_an_autograder_has_nothing_private(course, tmp_path):
     labsupport(course, "export", f"gradescope 00 --out {tmp_path / 'upload'}")
-    assert "upload/course/lessons/tools.py" in assert_clean(tmp_path)
+    assert has_all(assert_clean(tmp_path), "upload/course/")
 
 
 @pytest.mark.skipif(not HAS_SITE, reason="building the website needs Python 3.11")
 def test_the_website_and_the_browser_edition_have_nothing_private(course, tmp_path):
-    printed = labsupport(course, "site", f"--out {tmp_path} --cache cache --lessons 00")
-    assert {"lab/images/campus.png", "sources/lessons/images/campus.png"} < set(assert_clean(tmp_path))
-    assert "left out lessons/marks/" in printed
+    printed = labsupport(course, "site", f"--out {tmp_path / 'site'} --cache {tmp_path / 'cache'} --lessons 00")
+    names = assert_clean(tmp_path / "site")
+    assert has_all(names, "sources/") and {"lab/images/our campus.png", "lab/data/latencies.csv"} < set(names)
+    assert "left out docs/Untitled.ipynb" in printed
 
 
-@pytest.mark.parametrize("kind", ["--wheel", "--sdist"])
-def test_a_package_has_nothing_private(course, tmp_path, kind):
-    uv("build", kind, "--python", sys.executable, "--out-dir", tmp_path, cwd=course)
-    assert any(name.endswith("lessons/data/latencies.csv") for name in assert_clean(tmp_path))
+def contents(wheel):
+    return dict(unpacked("", wheel.read_bytes()))
+
+
+def test_a_package_has_nothing_private_and_its_adapted_lesson_runs(course, tmp_path):
+    uv("build", "--sdist", "--wheel", "--python", sys.executable, "--out-dir", tmp_path / "dist", cwd=course)
+    names = assert_clean(tmp_path / "dist")
+    assert has_all(names, ".whl/labsupport/course_files/")
+    [wheel] = tmp_path.glob("dist/*.whl")
+    installation = install(tmp_path, "venv", wheel)
+    installation.run("labsupport", "init", "mine", cwd=tmp_path)
+    run_adaptation(installation.path / "bin/python", tmp_path / "mine/lessons")
+
+    # The source archive gives the same wheel, even after somebody has worked in it.
+    [archive] = tmp_path.glob("dist/*.tar.gz")
+    files = {name.split("/", 2)[2]: data for name, data in unpacked(archive.name, archive.read_bytes()) if "/" in name}
+    write(tmp_path / "source", files | {"lessons/marks.csv": b"PLANTED_FILE"})
+    change(tmp_path / "source/lessons" / LESSON, "x-00-1", source="PLANTED_ANSWER = 1")
+    uv("build", "--wheel", "--python", sys.executable, "--out-dir", tmp_path / "again", cwd=tmp_path / "source")
+    assert contents(tmp_path / "again" / wheel.name) == contents(wheel)
 
 
 def test_the_list_of_the_courses_files_is_complete():
@@ -205,13 +184,15 @@ def test_the_list_of_the_courses_files_is_complete():
 
 
 def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):
-    ours = shutil.copytree(course.with_name("ours"), tmp_path / "ours")
+    course = shutil.copytree(course.parent, tmp_path / "copy") / "course"
+    ours = course.with_name("ours")
     write(ours, {"lessons/data/our [1] shop.sqlite": b"Git ignores this file.", "lessons/how.txt": b"BEGIN SOLUTION"})
     folder = tmp_path / "edition"
-    labsupport(course, "release", f"--for-learners {folder} --lessons 00,60 --extra {ours} --include lessons/how.txt")
+    options = f"--lessons 00,60 --extra {ours} --include lessons/how.txt {ours / 'lessons/data'}"
+    labsupport(course, "release", f"--for-learners {folder} {options}")
     released = {path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file()}
-    answer = (course / "lessons/inbox/Zelda Bell/work.ipynb").read_bytes()
-    write(folder, {"lessons/data/work.ipynb": answer, "lessons/data/essay.txt": b"PLANTED_ANSWER"})
+    write(folder, {"lessons/data/essay.txt": b"PLANTED_ANSWER"})
+    change(folder / "lessons" / LESSON, "x-00-1", source="PLANTED_ANSWER = 1")
     uv("build", "--python", sys.executable, "--out-dir", tmp_path / "dist", cwd=folder)
     names = {
         name.partition(".whl/")[2].replace("labsupport/course_files/", "") for name in assert_clean(tmp_path / "dist")

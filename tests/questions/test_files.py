@@ -60,12 +60,11 @@ def test_a_marked_file_of_any_kind_is_refused(tmp_path):
 
 
 @pytest.mark.parametrize("source", ["open('run-1.csv')", "open(f'run-{1}.csv')", "pass"])
-def test_the_only_copy_of_a_file_is_never_removed(tmp_path, source, capsys):
+def test_the_only_copy_of_a_file_is_never_removed(tmp_path, source):
     release(tmp_path, ["open('run-1.csv')", ESSAY], {"solutions/run-1.csv": "7"})
     (tmp_path / "solutions/run-1.csv").replace(tmp_path / "lessons/run-1.csv")
     for _ in range(2):
         assert release(tmp_path, [source, ESSAY], {}) == {"run-1.csv": "7"}
-    assert ("no longer used" in capsys.readouterr().out) == (source == "pass")
 
 
 def test_the_copy_of_a_renamed_file_is_withdrawn_with_a_notice(tmp_path, capsys):

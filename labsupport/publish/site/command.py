@@ -14,8 +14,8 @@ from labsupport.environment import program_cache
 from labsupport.errors import LearnerError, SetupError
 from labsupport.lessons import catalogue
 from labsupport.processes import garbage, orphans
-from labsupport.publish import edition, private
-from labsupport.publish.site import destination, recordings
+from labsupport.publish import edition, selection
+from labsupport.publish.site import destination, material, recordings
 from labsupport.services.commands import prefetch
 
 OLDEST_PYTHON = (3, 11)  # Sphinx needs this version.
@@ -30,6 +30,7 @@ def main(args: argparse.Namespace) -> int:
     lessons = lessons or [catalogue.lessons()[0]]
     out = args.out.resolve()
     cache = (args.cache or program_cache.user_cache() / "site").resolve()
+    files = material.selected(lessons)
     destination.prepare(out)
     _prepare_cache(cache, out)
     environment.add("site")
@@ -42,15 +43,15 @@ def main(args: argparse.Namespace) -> int:
     try:
         built = scratch / "site"
         print("Building the book", flush=True)
-        for warning in book.build(recorded, built, browser_edition=not args.no_browser_edition):
+        for warning in book.build(recorded, files, built, browser_edition=not args.no_browser_edition):
             print(warning, file=sys.stderr)
         if not args.no_browser_edition:
             print("Building the browser edition", flush=True)
-            lite.build(recorded, built / "lab", cache)
+            lite.build(recorded, files, built / "lab", cache)
         destination.replace(out, built, locations.COURSE)
     finally:
         orphans.discard(scratch)
-    for line in private.survey(locations.COURSE).report():
+    for line in selection.report(selection.shelf_of(locations.COURSE), files):
         print(line)
     print(f"Wrote the site to {args.out}. To view it, run: python3 -m http.server --bind 127.0.0.1 -d {args.out}")
     return 0

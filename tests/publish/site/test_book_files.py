@@ -130,7 +130,7 @@ def test_a_book_without_the_browser_edition_does_not_link_to_it(site, tmp_path):
     scripts = SharedScripts(tmp_path / "static")
     page = nbformat.writes(lesson_page.adapt(*recorded[0], scripts, browser_edition=False))
     assert "on your own machine" in page
-    assert "lab/index.html" not in page + landing.page(recorded, [], scripts, browser_edition=False)
+    assert "lab/index.html" not in page + landing.page(recorded, [], scripts, browser_edition=False, unpacked="a")
 
 
 def test_no_page_refers_to_a_resource_on_another_host(files, pages):
@@ -197,7 +197,10 @@ def test_a_visitor_can_download_the_sites_lessons_without_solutions(site, pages)
     assert pages["index.html"].select(f'a[href="{download.ARCHIVE}"]')
     assert pages["docs/install.html"].select(f'a[href="../{download.ARCHIVE}"]')
     with zipfile.ZipFile(site.folder / download.ARCHIVE) as archive:
-        names = {name.removeprefix(f"{download.FOLDER}/") for name in archive.namelist()}
+        [folder] = {name.partition("/")[0] for name in archive.namelist()}
+        names = {name.removeprefix(f"{folder}/") for name in archive.namelist()}
+    assert re.fullmatch(rf"{download.FOLDER}-\w{{8}}", folder)
+    assert all(f"cd {folder}" in pages[name].get_text() for name in ("index.html", "docs/install.html"))
     assert {"labsupport/__main__.py", "lessons/10_raft.ipynb"} <= names
     assert [name for name in names if name.startswith(("solutions/", "tests/", "lessons/17_"))] == []
 
@@ -205,9 +208,9 @@ def test_a_visitor_can_download_the_sites_lessons_without_solutions(site, pages)
 def test_the_download_links_to_a_configured_repository(monkeypatch):
     monkeypatch.setenv("GITHUB_SERVER_URL", "https://example.invalid")
     monkeypatch.setenv("GITHUB_REPOSITORY", "school/course")
-    assert "(https://example.invalid/school/course)" in download.instructions("")
+    assert "(https://example.invalid/school/course)" in download.instructions("", "a")
     monkeypatch.delenv("GITHUB_REPOSITORY")
-    assert "clone" not in download.instructions("")
+    assert "clone" not in download.instructions("", "a")
 
 
 @pytest.mark.parametrize("bug", broken_rafts.BUGS, ids=lambda bug: bug.kind.__name__)

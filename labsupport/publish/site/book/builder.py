@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -13,17 +13,15 @@ from sphinx.application import Sphinx
 from sphinx.util.console import nocolor
 from sphinx.util.docutils import docutils_namespace, patch_docutils
 
-from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import disk_errors_explained
 from labsupport.processes import orphans
-from labsupport.publish import edition, private
+from labsupport.publish import edition, shipped
+from labsupport.publish.site import material
 from labsupport.publish.site.book import download, extension, landing, lesson_page, manual
 from labsupport.publish.site.book.scripts import SharedScripts
 
 STATIC = Path(__file__).with_name("static")
-LESSONS = locations.COURSE / "lessons"
-DOWNLOADS = ("lessons/idl", "lessons/examples", "docs/terms")  # The pages link to the files in these folders.
 SETTINGS: dict[str, Any] = {
     "project": landing.TITLE,
     "language": "en",
@@ -46,11 +44,18 @@ SETTINGS: dict[str, Any] = {
 }
 
 
-def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path, *, browser_edition: bool) -> list[str]:
+def build(
+    recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]],
+    files: Mapping[str, bytes],
+    out: Path,
+    *,
+    browser_edition: bool,
+) -> list[str]:
     """Build the book in the folder `out`, and return Sphinx's warnings.
 
     Args:
         recordings: The lessons to include, each with the result of `record`. The notebooks are not changed.
+        files: The files that learners get.
         out: The root of the site.
         browser_edition: Whether the pages link to the browser edition, which is in the folder lab/ of the site.
     """
@@ -59,15 +64,17 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
         with disk_errors_explained("building the book", scratch):
             source = scratch / "source"
             scripts = SharedScripts(scratch / "static")
-            _write_sources(recordings, source, scripts, browser_edition)
-            archive = download.write(scratch, [lesson for lesson, _ in recordings])
+            archive, unpacked = download.write(scratch, [lesson for lesson, _ in recordings])
+            _write_sources(recordings, files, source, scripts, browser_edition, unpacked)
             shutil.copy(archive, source)  # A link is kept only if its target is among the sources.
             warnings = _run_sphinx(source, scratch / "html", static=[STATIC, scripts.folder])
             # myst-nb writes its working files beside Sphinx's output folder, so that folder is in the scratch folder.
             unneeded = shutil.ignore_patterns("_sources", ".buildinfo", "objects.inv", "*.map")
             shutil.copytree(scratch / "html", out, ignore=unneeded, dirs_exist_ok=True)
-            for folder in _downloads():
-                shutil.copytree(source / folder, out / folder)
+            # Sphinx has already copied the course's pictures.
+            downloads = material.downloads(files)
+            pictures = {name for name in shipped.listed() if name.startswith("lessons/images/")}
+            material.write(out, {name: downloads[name] for name in downloads.keys() - pictures})
             # Without this file, GitHub Pages omits the folders of a branch whose names start with an underscore.
             (out / ".nojekyll").touch()
             shutil.copy(archive, out)
@@ -76,29 +83,23 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
     return [line.replace(f"{source}/", "") for line in warnings.splitlines()]
 
 
-def _downloads() -> list[str]:
-    """Return the folders of downloads, except for those that a fork has removed."""
-    return [folder for folder in DOWNLOADS if (locations.COURSE / folder).is_dir()]
-
-
 def _write_sources(
     recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]],
+    files: Mapping[str, bytes],
     source: Path,
     scripts: SharedScripts,
     browser_edition: bool,
+    unpacked: str,
 ) -> None:
-    found = private.survey(locations.COURSE)
-    for folder in ("lessons/images", *_downloads()):
-        found.copy(folder, source / folder, without=(".*", "__*", "*.md", "*.sqlite*"))
-    for name in edition.LESSON_PAGES:
-        shutil.copy(LESSONS / name, source / "lessons")
+    material.write(source, material.downloads(files))
+    material.write(source / "lessons", {name: files[f"lessons/{name}"] for name in edition.LESSON_PAGES})
     for lesson, recording in recordings:
         page = lesson_page.adapt(lesson, recording, scripts, browser_edition)
         target = source / edition.file_of(lesson)
         target.parent.mkdir(exist_ok=True)
         nbformat.write(page, target)
 
-    index = landing.page(recordings, manual.write(source / "docs"), scripts, browser_edition)
+    index = landing.page(recordings, manual.write(source / "docs", files, unpacked), scripts, browser_edition, unpacked)
     (source / "index.md").write_text(index, "utf-8")
 
 

@@ -14,17 +14,18 @@ FOLDER = "distributed-systems-course"
 ARCHIVE = f"{FOLDER}.zip"
 
 
-def write(scratch: Path, lessons: Collection[Lesson]) -> Path:
-    """Write the edition with these lessons to a scratch folder, and return the path of its zip file."""
-    edition.write(scratch / FOLDER, lessons)
-    return scratch / ARCHIVE
+def write(scratch: Path, lessons: Collection[Lesson]) -> tuple[Path, str]:
+    """Write the edition with these lessons to a scratch folder. Return its zip file, and the folder inside that."""
+    files = edition.write(scratch / FOLDER, lessons, is_first=False)  # A visitor may have any earlier download.
+    return scratch / ARCHIVE, edition.unpacked_name(scratch / FOLDER, files)
 
 
-def instructions(root: str) -> str:
+def instructions(root: str, unpacked: str) -> str:
     """Return the Markdown that tells a visitor how to get the course. `root` is the relative URL of the site's root."""
     text = (
         f"**[Download the course]({root}{ARCHIVE})**, and run these commands in the folder that has the file:\n\n"
-        f"```\npython3 -m zipfile -e {ARCHIVE} .\ncd {FOLDER}\npython3 -m labsupport lab\n```\n"
+        f"```\npython3 -m zipfile -e {ARCHIVE} .\ncd {unpacked}\npython3 -m labsupport lab\n```\n\n"
+        f"If you already have the course, run `python3 -m labsupport update PATH/TO/{ARCHIVE}` in its folder instead.\n"
     )
     server = os.environ.get("GITHUB_SERVER_URL", "https://github.com")
     if repository := os.environ.get("GITHUB_REPOSITORY"):

@@ -35,6 +35,7 @@ def page(
     manual: Sequence[str],
     scripts: SharedScripts,
     browser_edition: bool,
+    unpacked: str,
 ) -> str:
     """Return the landing page as MyST Markdown. It also defines the book's table of contents.
 
@@ -43,6 +44,7 @@ def page(
         manual: The names of the manual's pages, without their suffix.
         scripts: The store for the scripts of the outputs that the page shows.
         browser_edition: Whether to link to the browser edition.
+        unpacked: The name of the folder to which the download unpacks.
     """
     outputs = {
         (lesson.number, cell.id): "".join(output.get("data", {}).get("text/html", "") for output in cell.outputs)
@@ -63,7 +65,7 @@ def page(
         exhibits={name: scripts.extract(outputs.get(cell, ""), root="") for name, cell in EXHIBITS.items()},
         browser_url=lesson_page.browser_url(first_lesson) if browser_edition else None,
         bugs=[(bug, scripts.extract(broken_rafts.view(bug).html(), root="")) for bug in broken_rafts.BUGS],
-        download=download.instructions(root=""),
+        download=download.instructions("", unpacked),
         manual=manual,
     )
 

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from labsupport import locations
-from labsupport.publish import edition, planning, private
+from labsupport.publish import edition, planning
 from labsupport.publish.api_reference import pages as api_reference
 from labsupport.publish.site.book import download
 
-DOCS = locations.COURSE / "docs"
 OUTLINES = f"{planning.PAGE.stem}/outlines.md"
 # The sidebar lists the pages in this order, followed by any that a fork has added.
 ORDER = (
@@ -29,16 +27,18 @@ ORDER = (
 )
 
 
-def write(folder: Path) -> list[str]:
+def write(folder: Path, files: Mapping[str, bytes], unpacked: str) -> list[str]:
     """Write the pages to `folder` as MyST Markdown, and return the names of the sidebar's top-level pages.
 
     The subpages of `NAME.md` are in the folder `NAME`. The sidebar lists them in the order in which the page links to
-    them.
+    them. The pages come from the `files` that learners get, and the download unpacks to the folder `unpacked`.
     """
-    paths = sorted(path for path in DOCS.rglob("*.md") if path.parent == DOCS or Path(f"{path.parent}.md").exists())
-    found = private.survey(DOCS.parent)
-    paths = [path for path in paths if not found.kind_of(path.relative_to(DOCS.parent).as_posix())]
-    pages = {path.relative_to(DOCS).as_posix(): path.read_text("utf-8") for path in paths}
+    pages = {}
+    for name in sorted(files):
+        parent = Path(name).parent
+        has_place = parent == Path("docs") or f"{parent}.md" in files
+        if name.startswith("docs/") and name.endswith(".md") and has_place:
+            pages[name.removeprefix("docs/")] = files[name].decode()
     pages |= api_reference.for_website()
     if planning.PAGE.name in pages:
         pages[OUTLINES] = planning.outlines_page().replace("](../", "](../../")
@@ -47,7 +47,8 @@ def write(folder: Path) -> list[str]:
     for name, text in pages.items():
         path = Path(name)
         if name == "install.md":
-            text = text.replace("\n## ", f"\n## Getting the course\n\n{download.instructions('../')}\n## ", 1)
+            instructions = download.instructions("../", unpacked)
+            text = text.replace("\n## ", f"\n## Getting the course\n\n{instructions}\n## ", 1)
         if subpages := [f"{path.stem}/{one.name}" for one in map(Path, pages) if one.parent == path.with_suffix("")]:
             text += _hidden_contents(sorted(subpages, key=text.find))
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

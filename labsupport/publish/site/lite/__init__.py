@@ -6,19 +6,19 @@ import json
 import os
 import shutil
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import nbformat
 
-from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import installing
 from labsupport.errors import SetupError
 from labsupport.lessons import catalogue
 from labsupport.processes import orphans
-from labsupport.publish import edition, private, versions
+from labsupport.publish import versions
+from labsupport.publish.site import material
 from labsupport.publish.site.lite import course_wheel, runtime, wording
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
@@ -39,11 +39,14 @@ SETTINGS = {
 }
 
 
-def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path, cache: Path) -> None:
+def build(
+    recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], files: Mapping[str, bytes], out: Path, cache: Path
+) -> None:
     """Write the browser edition of the recorded lessons to the new folder `out`.
 
     Args:
         recordings: Each lesson, with the learners' notebook and the outputs of a real run.
+        files: The files that learners get.
         cache: The folder that keeps Pyodide and its packages between builds.
 
     Raises:
@@ -54,7 +57,7 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
     recordings = [(lesson, wording.adapt(lesson, notebook, absent)) for lesson, notebook in recordings]
     source = orphans.private_directory("browser-edition")
     try:
-        _write_lessons(recordings, source / "files")
+        _write_lessons(recordings, files, source / "files")
         pyodide = source / "static" / "pyodide"
         runtime.write(pyodide, cache)
         course_wheel.write(pyodide, recordings)
@@ -68,14 +71,14 @@ def build(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path,
         orphans.discard(source)
 
 
-def _write_lessons(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], folder: Path) -> None:
+def _write_lessons(
+    recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], files: Mapping[str, bytes], folder: Path
+) -> None:
     """Write the files that the learner sees. The notebooks have no outputs, which would give away the predictions."""
-    lessons = locations.COURSE / "lessons"
-    found = private.survey(locations.COURSE)
-    for name in ("images", "idl", "examples"):
-        found.copy(f"lessons/{name}", folder / name, without=(".*", "__pycache__"))
-    for name in edition.LESSON_PAGES:
-        shutil.copy(lessons / name, folder)
+    beside = material.beside_notebooks(files)
+    material.write(
+        folder, {name.removeprefix("lessons/"): beside[name] for name in beside if name.startswith("lessons/")}
+    )
     for lesson, recorded in recordings:
         notebook = nbformat.reads(nbformat.writes(recorded), 4)
         notebook.metadata.kernelspec = KERNELSPEC

@@ -1,0 +1,166 @@
+"""Find the files that a page, a notebook or a program refers to.
+
+A page refers to a file with a link. Code also does so with an import, or by spelling the file's whole name in a string
+or a shell command. All names are paths in the course's folder, such as "lessons/images/ring.svg".
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import html
+import posixpath
+import re
+from collections.abc import Collection, Iterator
+from urllib.parse import unquote
+
+from labsupport.checks import answer_files
+from labsupport.lessons import catalogue
+from labsupport.publish import conversion, pages, shipped, versions
+from labsupport.questions import beside
+
+# This finds a link's target in angle brackets, or up to its title or its closing parenthesis.
+INLINE_LINK = r"""\]\(\s*(?:<([^<>\n]+)>|((?:[^()\n]|\([^()\n]*\))+?)(?=\s*\)|\s+["'=]))"""
+REFERENCE_LINK = r"^ {0,3}\[[^\]\n]+\]:[ \t]*(?:<([^<>\n]+)>|(\S+))"
+ATTRIBUTE = r"""\b(?:src|href) *= *(?:"([^"\n\\]+)|'([^'\n\\]+)|([^\s"'<>\\]+)(?=[^<>\n]*>))"""
+LINK = re.compile(f"{INLINE_LINK}|{REFERENCE_LINK}|{ATTRIBUTE}", re.MULTILINE | re.IGNORECASE)
+# A link is not shown as one in a block of code, in a span of code or in a comment.
+SHOWS_NO_LINK = re.compile(r"^[ \t]*(`{3,}|~{3,})[^`\n]*\n.*?^[ \t]*\1|`[^`\n]+`|<!--.*?-->", re.MULTILINE | re.DOTALL)
+IMPORT = re.compile(r"^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#\n]+)", re.MULTILINE)
+QUOTED_MODULE = re.compile(r"""["'](labsupport(?:\.\w+)+)[:"']""")  # This is how a lesson names its checks.
+# This finds the files that code visibly writes, such as a plot.
+OUTPUT = re.compile(
+    r"""\.(?:save\w*|to_\w+)\(\s*["'](?:\./)?([^"'\n]+)"""
+    r"""|["'](?:\./)?([^"'\n]+)["'](?:\)\.write_|(?:, *|\)\.open\()(?:mode=)?["'][wax][bt+]*["'])"""
+)
+MARKUP = (".html", ".htm", ".svg")
+PROGRAMS = (".py", ".proto", ".thrift")
+# `course_file` looks in the first of these, and the lessons give the second to their compilers.
+SEARCH_PATH = ("lessons", "lessons/idl")
+LESSONS_PACKAGE = "labsupport/lessons/"
+OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
+
+
+def linked(text: str) -> list[str]:
+    """Return the paths to which Markdown or HTML links, as the file system spells them."""
+    paths = []
+    for groups in LINK.findall(SHOWS_NO_LINK.sub("", text)):
+        target = html.unescape("".join(groups))
+        paths.append(unquote(re.split("[#?]", target)[0]).removeprefix("./"))
+    return paths
+
+
+def written(sources: Collection[str]) -> set[str]:
+    """Return the files that some cells or modules visibly write, as they spell them."""
+    return {*answer_files.written(sources), *map("".join, OUTPUT.findall("\n".join(sources)))}
+
+
+@dataclasses.dataclass
+class Text:
+    """The `prose` of the file `name`, and the `code` of each of its cells or of the whole file."""
+
+    name: str
+    prose: str = ""
+    code: list[str] = dataclasses.field(default_factory=list)
+
+    @classmethod
+    def of(cls, name: str, data: bytes, whole: bool = False) -> Text:
+        """Return what an instructor may have written in a file, or else its `whole` text.
+
+        The files that the course's own text needs are all listed, so that text is left out. Its other names are those
+        of the learner's work, which an instructor who has rehearsed the lesson has too.
+        """
+        text = cls(name)
+        released = _released().get(name, {}) if name in shipped.listed() and not whole else {}
+        if versions.digest(data) in released or (_is_courses_code(name) and not name.endswith(".py")):
+            return text
+        if name.endswith(".ipynb"):
+            unedited = {digest for cells in released.values() for digest in cells.values()}
+            cells = [cell for cell in _cells(data) if versions.cell_digest(cell) not in unedited]
+            text.prose = "\n\n".join(cell["source"] for cell in cells if cell["cell_type"] == "markdown")
+            text.code = [cell["source"] for cell in cells if cell["cell_type"] == "code"]
+        elif pages.is_page(name) or name.lower().endswith(MARKUP):
+            text.prose = data.decode(errors="replace")
+        elif name.endswith(PROGRAMS):
+            text.code = [data.decode(errors="replace")]
+        return text
+
+    def links(self) -> set[str]:
+        """Return the files and the folders that the text links to."""
+        return {self._joined(posixpath.dirname(self.name), path) for path in linked(self.prose) if path}
+
+    def uses(self, candidates: Collection[str]) -> set[str]:
+        """Return those of `candidates` that the code imports or names in full."""
+        used = set(self._imported()).intersection(candidates)
+        for name in candidates if self._folders else ():
+            is_mentioned = posixpath.basename(name) in self._statements  # This is much faster than the real test.
+            if is_mentioned and any(beside.spells(self._statements, path) for path in self._spellings(name)):
+                used.add(name)
+        return used
+
+    def matches(self, candidates: Collection[str]) -> set[str]:
+        """Return those of `candidates` that fit a pattern in the code, or lie in a folder that the text links to."""
+        folders = tuple(f"{link}/" for link in self.links())
+        matching = {name for name in candidates if name.startswith(folders)}
+        for start, end in beside.PATTERN.findall(self._statements):
+            starts = tuple(posixpath.join(folder, start) for folder in self._folders)
+            matching.update(name for name in candidates if name.startswith(starts) and name.endswith(end))
+        return matching
+
+    def outputs(self) -> set[str]:
+        """Return the files that the code writes."""
+        return {self._joined(folder, path) for folder in self._folders for path in written(self.code)}
+
+    @functools.cached_property
+    def _statements(self) -> str:
+        return beside.NAMES_NO_FILE.sub("", "\n".join(self.code))
+
+    @property
+    def _folders(self) -> list[str]:
+        """Return the folders from which the code's names may start."""
+        if _is_courses_code(self.name):
+            return []
+        return [posixpath.dirname(self.name), *SEARCH_PATH]
+
+    def _spellings(self, name: str) -> list[str]:
+        return [posixpath.relpath(f"/{name}", f"/{folder}") for folder in self._folders]
+
+    def _imported(self) -> Iterator[str]:
+        """Yield each file that may hold an imported module, or one of the packages around it."""
+        modules = QUOTED_MODULE.findall(self._statements)
+        for package, names in IMPORT.findall(self._statements):
+            prefix = package if package.endswith(".") or not package else f"{package}."
+            modules += [prefix + name for name in re.findall(r"[\w.]+|\*", names)]
+        for module in modules:
+            parts = module.lstrip(".").split(".")
+            for folder in self._import_path(module):
+                for length in range(1, len(parts) + 1):
+                    path = self._joined(folder, "/".join(parts[:length]))
+                    for place in {path, path.replace(LESSONS_PACKAGE, OWN_CHECKS)}:
+                        yield from (f"{place}.py", f"{place}/__init__.py")
+
+    def _import_path(self, module: str) -> list[str]:
+        if dots := len(module) - len(module.lstrip(".")):
+            return [self._joined(self.name, "../" * dots)]
+        if module.startswith("labsupport."):
+            return [""]
+        return [] if self.name.startswith("labsupport/") else [posixpath.dirname(self.name), "lessons"]
+
+    @staticmethod
+    def _joined(folder: str, path: str) -> str:
+        return posixpath.normpath(posixpath.join(folder, path))
+
+
+_released = functools.cache(versions.released)
+
+
+def _is_courses_code(name: str) -> bool:
+    """Return whether a file came with the package. Only its imports count, since its other names are of outputs."""
+    return name.startswith("labsupport/") and name in shipped.listed()
+
+
+def _cells(data: bytes) -> list[conversion.Cell]:
+    try:
+        return conversion.cells_of(data.decode("utf-8-sig"))
+    except conversion.DAMAGED:
+        return []  # An instructor's notebook may be empty or damaged, and then it refers to nothing.

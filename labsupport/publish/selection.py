@@ -1,0 +1,256 @@
+"""Choose the files that learners get, in an edition, a wheel, the website and an autograder alike.
+
+Learners get the course's own files, the released lessons with their checks, the files that the instructor has named,
+and whatever any of these links to or names in full. Nothing else goes out, so no file has to be recognized as private.
+
+`shipped` lists the course's own files, the `Shelf` has the instructor's, and `references` reads the links and names.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from pathlib import Path
+
+from labsupport import locations
+from labsupport.checks.exercise import Lesson
+from labsupport.errors import LearnerError
+from labsupport.lessons import catalogue
+from labsupport.publish import conventions, conversion, pages, shipped
+from labsupport.publish.references import OWN_CHECKS, Text
+from labsupport.publish.shelf import Shelf, conflict
+from labsupport.questions import question
+
+TOP_FILES = (
+    "README.md",
+    "LICENSE",
+    "requirements.txt",
+    "pyproject.toml",
+    "pytest_labsupport.py",
+    "docker-compose.yml",
+    "Dockerfile",
+)
+LIST = "for-learners.txt"  # At the top of the course or of an instructor's folder, this names files for every output.
+COMPILED = re.compile(r"_pb2(?:_grpc)?\.pyi?$")  # protoc writes these files whenever a lesson runs.
+MAX_NAMED = 6  # A line of the report names this many of the files that stay out.
+
+
+def file_of(lesson: Lesson) -> str:
+    """Return the name of a lesson's notebook in an edition."""
+    return f"lessons/{lesson.notebook}.ipynb"
+
+
+class Selection:
+    """The files that learners get from the folder `course`, and from the folder of ``--extra``.
+
+    Args:
+        withheld: The notebooks of the lessons that are not released.
+        included: The files that the instructor has named for this output alone.
+
+    Attributes:
+        files: The content of each file, by name. Notebooks have no solutions, and pages no passages for instructors.
+        named: The `included` files, and those on the list for every output.
+
+    Raises:
+        LearnerError: One of the files cannot be read, or the list names one that cannot go out.
+    """
+
+    def __init__(self, course: Path, withheld: Collection[str] = (), included: Collection[str] = ()) -> None:
+        self.shelf = shelf_of(course)
+        self.named = {*listed(self.shelf), *included}
+        self._lessons = [one for one in _own_lessons() if file_of(one) not in withheld]
+        self.files = _course_files(course)
+        for name in self.shelf.paths.keys() & self.files.keys():
+            if self.shelf.read(name) != self.files[name]:
+                raise conflict(self.shelf.paths[name][-1])
+        for name in withheld:
+            self.files.pop(name, None)
+        self._added = self.shelf.paths.keys() - self.files.keys() - self.named
+        for lesson in self._lessons:
+            self.files |= self._files_of(lesson)
+        self.files |= {name: self.shelf.read(name) for name in sorted(self.named)}
+        self._added -= self.files.keys()
+        self.files |= self._reached(self.files, self._added, self.shelf.read)
+
+    def final(self, files: Mapping[str, bytes] | None = None) -> dict[str, bytes]:
+        """Return the `files` to hand out, given a version of them from which pages or passages may have been cut.
+
+        Raises:
+            LearnerError: A file has a solution's marker, and the instructor has not named it.
+        """
+        files = self.files if files is None else files
+        kept = {name: data for name, data in files.items() if name not in self._added}
+        kept |= self._reached(kept, self._added & files.keys(), files.__getitem__)
+        for name in sorted((kept.keys() & self.shelf.paths.keys()) - self.named):
+            require_unmarked(self.shelf.paths[name][-1], kept[name])
+        return kept
+
+    def _files_of(self, lesson: Lesson) -> dict[str, bytes]:
+        """Return the notebook of an instructor's lesson, its definition, and the files of its questions."""
+        root = self.shelf.roots[-1]
+        checks = f"{OWN_CHECKS}l{lesson.notebook}"
+        names = [f"{checks}/lesson.py", f"{checks}/{question.FILE_NAME}"]
+        names += [f"lessons/{name}" for name in question.released(root / checks).handed]
+        files = {name: pages.public(name, (root / name).read_bytes()) for name in names if (root / name).is_file()}
+        return {file_of(lesson): conversion.generate(catalogue.solved_notebook(lesson)).encode(), **files}
+
+    def _reached(
+        self, files: Mapping[str, bytes], candidates: Collection[str], read: Callable[[str], bytes]
+    ) -> dict[str, bytes]:
+        """Return those of `candidates` to which the `files` refer, directly or through other candidates."""
+        if not candidates:
+            return {}
+        # `release` has already chosen the files that the code of a notebook with questions gets.
+        has_questions = {file_of(one) for one in self._lessons if _questions_of(one)}
+        waiting = [Text.of(name, data) for name, data in files.items()]
+        outputs = _outputs(self.shelf, waiting)
+        remaining = set(candidates) - outputs
+        reached = {}
+        while waiting:
+            text = waiting.pop()
+            names = text.links() & remaining
+            if text.name not in has_questions:
+                names |= text.uses(remaining)
+            remaining -= names
+            for name in names:
+                reached[name] = read(name)
+                waiting.append(Text.of(name, reached[name]))
+        # A module that was reached may write one of the others.
+        outputs = _outputs(self.shelf, [Text.of(name, data) for name, data in reached.items()])
+        if outputs.isdisjoint(reached):
+            return dict(sorted(reached.items()))
+        return self._reached(files, set(candidates) - outputs, read)
+
+
+def shelf_of(course: Path) -> Shelf:
+    """Return the files that the instructor has added to `course`, and those in the folder of ``--extra``."""
+    checks = catalogue.extra_checks()
+    own = checks.parents[1] if checks else None
+    return Shelf(course, own)
+
+
+def listed(shelf: Shelf) -> set[str]:
+    """Return the files that the lists of the shelf's folders name.
+
+    Raises:
+        LearnerError: A line is not the name of an added file.
+    """
+    names = set()
+    for path in filter(Path.is_file, (root / LIST for root in shelf.roots)):
+        for line in map(str.strip, path.read_text("utf-8-sig", "replace").splitlines()):
+            name = line.removeprefix("./")
+            if name in shelf.paths:
+                names.add(name)
+            elif line and not line.startswith("#") and name not in shipped.listed():
+                raise LearnerError(
+                    f"{path} names {line!r}, which is not one of your files, so nothing was handed out.",
+                    cause="the file has moved, or this is a folder, a pattern, a link, a hidden file or a lesson",
+                    do="name one file on each line, as in lessons/data/trace.csv",
+                )
+    return names
+
+
+def require_unmarked(path: Path, data: bytes) -> None:
+    """Raise `LearnerError` if a file that learners would get marks a part of itself as secret."""
+    if conventions.is_marked(path.name, data):
+        raise LearnerError(
+            f"Learners would receive all of {path}, which marks a solution or hidden tests.",
+            cause="a lesson or a page links to that file, or names it",
+            do=f"remove the secret part or the mention; if learners may have the file, name it in {LIST} or with "
+            "`release --for-learners DIR --include PATH`",
+        )
+
+
+def report(shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in {LIST}") -> Iterator[str]:
+    """Yield the lines that say which of the instructor's files are among the `files` that go out, and which are not."""
+    given = {name for name in files if name in shelf.paths or name.startswith(OWN_CHECKS)}
+    given |= {file_of(one) for one in _own_lessons() if file_of(one) in files}
+    for names in by_folder(given - shipped.listed()):
+        yield f"included your {names}"
+    waiting = {f"lessons/{name}" for one in _own_lessons() if file_of(one) not in files for name in _handed(one)}
+    left = shelf.paths.keys() - files.keys() - waiting
+    if not left and not shelf.links:
+        return
+    # Learners may well need these, so each is named.
+    texts = [Text.of(name, data) for name, data in files.items()]
+    mentioned = set().union(*(text.links() & left | text.uses(left) for text in texts))
+    outputs = mentioned & _outputs(shelf, texts)
+    matches = set().union(*(text.matches(left) for text in texts)) - outputs
+    for names in by_folder(outputs):
+        yield f"left out {names}, which the lessons' code or the learner writes"
+    for names in by_folder(matches):
+        yield f"left out {names}, to which only a pattern or a link to a folder refers"
+    if shelf.links:
+        yield f"left out these symbolic links: {_some(shelf.links)}"
+    for top in shipped.FOLDERS:
+        if rest := [name for name in left - outputs - matches if name.startswith(f"{top}/")]:
+            yield f"left out {_some(_outermost(rest, files))}"
+    yield f"if learners should get a file that was left out, link to it from a lesson or a page, or {remedy}"
+
+
+def by_folder(names: Iterable[str]) -> list[str]:
+    """Return one list for each folder, such as "lessons/data/a.csv, b.csv"."""
+    folders: dict[str, list[str]] = {}
+    for name in sorted(names):
+        folder, _, file = name.rpartition("/")
+        folders.setdefault(folder, []).append(file)
+    return [f"{folder}/{', '.join(files)}" for folder, files in folders.items()]
+
+
+def _outermost(names: Iterable[str], given: Iterable[str]) -> set[str]:
+    """Return the names of some files, with the name of a folder instead if none of its files is `given` out."""
+    used = {name[: slash.end()] for name in given for slash in re.finditer("/", name)}
+    outermost = set()
+    for name in names:
+        folders = (name[: slash.end()] for slash in re.finditer("/", name))
+        outermost.add(next((folder for folder in folders if folder not in used), name))
+    return outermost
+
+
+def _some(names: Collection[str]) -> str:
+    more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
+    return ", ".join(sorted(names)[:MAX_NAMED]) + more
+
+
+def _course_files(course: Path) -> dict[str, bytes]:
+    """Return the files that came with the course, apart from those that a fork has deleted."""
+    solved = {f"lessons/{name}": path for name, path in locations.notebooks_in(course / "solutions").items()}
+    files = {}
+    for name in (*TOP_FILES, *sorted(shipped.listed())):
+        if name in solved:  # The notebook in lessons/ may have somebody's answers.
+            files[name] = conversion.generate(solved[name]).encode()
+        elif (course / name).is_file() and not (solved and name.endswith(".ipynb")):
+            files[name] = pages.public(name, (course / name).read_bytes())
+    return files
+
+
+def _own_lessons() -> list[Lesson]:
+    checks = catalogue.extra_checks()
+    return [one for one in catalogue.lessons() if checks and catalogue.notebook_folder(one) == checks.parent]
+
+
+def _record_of(lesson: Lesson) -> question.Released:
+    return question.released(catalogue.notebook_folder(lesson) / catalogue.CHECKS_FOLDER / f"l{lesson.notebook}")
+
+
+def _questions_of(lesson: Lesson) -> bool:
+    return bool(_record_of(lesson).questions)
+
+
+def _handed(lesson: Lesson) -> Collection[str]:
+    return _record_of(lesson).handed.keys()
+
+
+def _outputs(shelf: Shelf, texts: Iterable[Text]) -> set[str]:
+    """Return the shelf's files that the `texts` or a solution write, or that a learner writes for a project.
+
+    An instructor who has rehearsed a lesson has these files, and they may hold the answers.
+    """
+    outputs = set(filter(COMPILED.search, shelf.paths))
+    outputs.update(f"lessons/{one.project_file}" for one in catalogue.lessons() if one.project_file)
+    for text in texts:
+        outputs |= text.outputs()
+    for root in shelf.roots:
+        for name, path in locations.notebooks_in(root / "solutions").items():
+            outputs |= Text.of(f"lessons/{name}", path.read_bytes(), whole=True).outputs()
+    return outputs
