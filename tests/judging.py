@@ -118,8 +118,9 @@ def answer_in(notebook: bytes, exercise: Exercise) -> Answer:
 
 
 def fails_at_import(verdict: Verdict) -> bool:
-    """Return whether an answer raised an exception while it was being imported, or in an import of its own."""
-    return any(re.search(r", in <module>|\b(ImportError|ModuleNotFoundError): ", line) for line in verdict.evidence)
+    """Return whether an answer could not be imported, or could not import something. None has that as its mistake."""
+    pattern = r"\S+, line \d+, in <module>: |(ImportError|ModuleNotFoundError): "
+    return any(re.match(pattern, line) for line in verdict.evidence)
 
 
 def is_right(verdict: Verdict, wrong: str | None) -> bool:

@@ -99,6 +99,23 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, 
         observed.assert_drawn(verdict.record)
 
 
+@pytest.mark.parametrize("full", [False, True])
+@pytest.mark.parametrize(
+    ("name", "source"),
+    [
+        pytest.param("10.1", "from labsupport import gone", marks=pytest.mark.xdist_group("10.1")),
+        pytest.param("10.1", "class Elections(Gone): pass", marks=pytest.mark.xdist_group("10.1")),
+        pytest.param("08.2", "import labsupport.gone", marks=pytest.mark.xdist_group("08.2")),
+        pytest.param("08.2", "def mirror(*_):\n    import labsupport.gone", marks=pytest.mark.xdist_group("08.2")),
+    ],
+)
+def test_a_wrong_answer_whose_import_fails_does_not_count_as_rejected(name, source, full, judge):
+    exercise = catalogue.find(name)
+    answer = Answer(exercise.takes, "source", source.encode(), "unnamed-outdated.py")
+    verdict = once_known(lambda: judge.verdict(exercise, answer, seed=2, full=full))
+    assert verdict.outcome is Outcome.FAIL and not is_right(verdict, ""), VerdictCard(verdict).text()
+
+
 def test_each_exercise_on_real_servers_has_a_proof_that_the_default_answers_assert():
     first = {path.parent.name: path.stem for path in reversed(default_answers()) if misconception(path) is not None}
     real = [name for name in first if "." in name and catalogue.find(name).needs_servers]
