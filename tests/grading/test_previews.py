@@ -7,6 +7,7 @@ from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.lessons import catalogue
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, run
+from tests.releases.notebooks import marks_of
 from tests.releases.stored import FOLDER, all_notebooks, files_of, release_of
 
 PREVIEWS = ("6e69fdb", "998f4f2")
@@ -63,3 +64,10 @@ def test_a_stored_mark_reopens_only_with_a_regrade(tmp_path, monkeypatch):
     monkeypatch.setattr(downloads, "COURSE", "updated")
     assert run(tmp_path, work).points == {"ann": 3}
     assert list(run(tmp_path, {}, "--regrade").results.open) == ["ann"]
+
+
+def test_the_real_grader_gives_the_right_raft_of_a_preview_no_final_zero(tmp_path):
+    marks = marks_of(files_of("998f4f2") / "10_raft.ipynb", tmp_path)
+    assert {exercise: mark.review for exercise, mark in marks.items()} == {
+        f"10.{number}": f"10.{number}: {editions.FROM_PREVIEW}" for number in range(1, 6)
+    }
