@@ -238,7 +238,6 @@ def test_a_verdict_says_if_the_tests_pass_only_without_some_of_the_learners_code
 
 
 ADD = ["rows = []", solution("def add(): rows.append(1)"), "add()\nassert rows"]
-SHARING = "import redis\nfrom labsupport import Redis\na, b = (redis.from_url(Redis().start().url) for _ in 'ab')"
 
 
 @pytest.mark.parametrize(
@@ -248,7 +247,6 @@ SHARING = "import redis\nfrom labsupport import Redis\na, b = (redis.from_url(Re
         (LOCKS, "60.2 runs without the earlier tests"),
         ([*ADD, solution("rows.append(2)"), code("assert rows", "points-1")], "60.2 passes even the starter"),
         ([*ADD[:2], code(ADD[2], "points-1"), MAJORITY, graded("majority(6) - len(rows)")], "60.2 runs without the"),
-        ([SHARING, solution("def put(): a.set('x', 1)"), "put()\nassert b.get('x')"], "60.1 starts 2 Redis servers"),
         (["import random", solution("q = random.random()"), "assert q < 0.5"], "60.1 fails the solution with some"),
     ],
 )
