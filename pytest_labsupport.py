@@ -58,11 +58,17 @@ def _labs_of(item: pytest.Item) -> list[FaultLab]:
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(request: pytest.FixtureRequest) -> Generator[None, object, object]:
+    """Blame no test for the fault of a fixture that several tests share, which may be meant for a later client."""
+    result = yield
+    if request.scope != "function" and _LAB in request.session.stash:
+        request.session.stash[_LAB]._excuse_earlier_faults()
+    return result
+
+
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     """Fail a test that would pass although it injected a fault into a proxy that never had a client."""
-    if _LAB in item.session.stash:
-        # A shared fixture's fault may be meant for a later test's client.
-        item.session.stash[_LAB]._excuse_earlier_faults()
     result = yield
     if problems := [problem for lab in _labs_of(item) for problem in lab._faults_without_client()]:
         pytest.fail("\n".join(problems), pytrace=False)

@@ -290,6 +290,7 @@ class FaultLab:
     def _forget_finished_test(self) -> None:
         self._faults.clear()
         self._untried.clear()
+        self._excuse_earlier_faults()
         self._began = time.monotonic()
         self._saved_sections.clear()
 

@@ -153,6 +153,13 @@ def test_passes_before_a_shared_proxy_is_used(slow):
 def test_fails_on_a_shared_proxy(slow):
     slow.bandwidth(5)
 
+@pytest.fixture
+def stalled(slow):
+    slow.stall()
+
+def test_fails_for_its_own_fixture_on_a_shared_proxy(stalled):
+    pass
+
 def test_passes_after_that_failure(slow):
     pass
 
@@ -247,7 +254,7 @@ def test_no_process_survives(run_pytest, number):
 def test_a_test_fails_if_its_fault_was_on_a_proxy_that_never_had_a_client(run_pytest):
     printed = run_pytest(UNUSED_PROXIES, *PLUGIN, status=1)
     assert re.findall(r"FAILED test_service.py::(\w+)", printed) == re.findall(r"test_fails\w+", UNUSED_PROXIES)
-    assert "4 failed, 5 passed in" in printed
+    assert "5 failed, 5 passed in" in printed
     assert "bandwidth(5) on the proxy to" in printed and "uses the proxy's url" in printed
 
 
