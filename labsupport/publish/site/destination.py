@@ -64,7 +64,7 @@ def replace(out: Path, built: Path, course: Path) -> None:
     """
     with disk_errors_explained("writing the site", out):
         new = {name: _digest(built / name) for name in _files_in(built, os.listdir(built))}
-        earlier = _earlier_files(out, new)
+        earlier = _earlier_files(out)
         _require_free(out, new, earlier)
         present = {name: _digest(out / name) for name in earlier}
         edited = [name for name, digest in present.items() if digest not in (*earlier[name], new.get(name))]
@@ -95,29 +95,15 @@ def _files_in(root: Path, entries: Collection[str]) -> Iterator[str]:
             yield path.name
 
 
-def _earlier_files(out: Path, new: Collection[str]) -> dict[str, list[str]]:
+def _earlier_files(out: Path) -> dict[str, list[str]]:
     """Return the files in `out` that belong to the earlier site, each with the digests that a build gave it."""
     text = (out / MANIFEST).read_text("utf-8", "replace") if (out / MANIFEST).is_file() else ""
     with contextlib.suppress(ValueError):
         if isinstance(listed := json.loads(text), dict):
             entries = {name.partition("/")[0] for name in listed}
             return {name: listed[name] for name in _files_in(out, entries) if name in listed}
-    return _from_list_of_entries(out, text.splitlines(), new)
-
-
-def _from_list_of_entries(out: Path, entries: Collection[str], new: Collection[str]) -> dict[str, list[str]]:
-    """Return the result of `_earlier_files` for a manifest of 1.9.0 or earlier, which lists only top-level entries.
-
-    That manifest was written last. Whatever has changed since then gets no digest, and therefore counts as edited.
-    """
-    folders_of_site = {folder for name in new for folder in Path(name).parents}
-    earlier = {}
-    for name in _files_in(out, entries):
-        # Moving a file or a folder here keeps its modification time, but sets its ctime.
-        paths = [Path(name), *(folder for folder in Path(name).parents if folder not in folders_of_site)]
-        changed_at = max((out / path).stat().st_ctime_ns for path in paths)
-        earlier[name] = [_digest(out / name)] if changed_at <= (out / MANIFEST).stat().st_mtime_ns else []
-    return earlier
+    # A manifest of 1.9.0 or earlier lists only top-level entries, so any file in them may be someone's work.
+    return {name: [] for name in _files_in(out, text.splitlines())}
 
 
 def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -> None:

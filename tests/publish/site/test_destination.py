@@ -8,7 +8,6 @@ import pytest
 from labsupport.errors import LearnerError
 from labsupport.publish.site import destination
 from tests.publish.site.test_command import read_files, write_files
-from tests.waiting import until
 
 NAMES = [f"{folder}{name}" for folder in ("", "docs/", "lab/files/") for name in ("index.html", "a b.pdf", ".hidden")]
 
@@ -22,15 +21,6 @@ def build(tmp_path, files):
 
 def backed_up(tmp_path):
     return set(read_files(tmp_path / "course").values())
-
-
-def site_of_1_9_0(tmp_path, files):
-    """Write a site with the earlier kind of manifest, and return once the file system's clock has advanced."""
-    out = write_files(tmp_path / "out", files)
-    manifest = out / destination.MANIFEST
-    manifest.write_text("\n".join(sorted({name.partition("/")[0] for name in files})))
-    until(lambda: (write_files(tmp_path, {"clock": "now"}) / "clock").stat().st_ctime_ns > manifest.stat().st_mtime_ns)
-    return out
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -56,23 +46,15 @@ def test_any_sequence_of_builds_and_edits_loses_nothing_and_leaves_nothing_stale
         assert backed_up(tmp_path) == edited
 
 
-def test_an_untouched_site_of_1_9_0_is_replaced_without_a_trace(tmp_path):
-    site_of_1_9_0(tmp_path, {"index.html": "old", "docs/gone.html": "old", "lab/files/gone.ipynb": "old"})
-    new = {"index.html": "new", "docs/index.html": "new"}
-    assert build(tmp_path, new) == new
-    assert not (tmp_path / "course").exists() and not (tmp_path / "out/lab").exists()
-
-
-def test_what_was_put_into_a_site_of_1_9_0_is_backed_up(tmp_path, capsys):
-    earlier = write_files(tmp_path / "earlier", {"syllabus.pdf": "moved file", "handouts/1.pdf": "moved folder"})
-    out = site_of_1_9_0(tmp_path, {"index.html": "old", "docs/index.html": "old", "docs/gone.html": "old"})
-    write_files(out, {"index.html": "edited", "CNAME": "mine"})
-    for name in ("syllabus.pdf", "handouts"):
-        (earlier / name).rename(out / "docs" / name)
-    new = {"index.html": "new", "docs/index.html": "new"}
-    assert build(tmp_path, new) == new | {"CNAME": "mine"}
-    assert backed_up(tmp_path) == {"edited", "moved file", "moved folder"}
-    assert "docs/syllabus.pdf" in capsys.readouterr().out
+def test_whatever_a_build_replaces_in_a_site_of_1_9_0_is_backed_up_once(tmp_path, capsys):
+    old = {"index.html": "old", "docs/same.html": "same", "docs/syllabus.pdf": "mine", "lab/gone.html": "gone"}
+    # The manifest can be the newest file, for example in a copy of the folder.
+    write_files(tmp_path / "out", old | {"CNAME": "name", destination.MANIFEST: "docs\nindex.html\nlab"})
+    for text in ("new", "newer"):
+        new = {"index.html": text, "docs/same.html": "same"}
+        assert build(tmp_path, new) == new | {"CNAME": "name"}
+        assert backed_up(tmp_path) == {"old", "mine", "gone"}
+    assert capsys.readouterr().out.count("docs/syllabus.pdf") == 1
 
 
 def test_a_build_cleans_up_after_an_interrupted_one(tmp_path, monkeypatch):
