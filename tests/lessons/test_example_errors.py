@@ -235,7 +235,7 @@ def test_audit_adds_events_with_any_header_or_a_reused_sequence_number_to_a_rele
             jetstream(nats_server, "publish", "audit.events", b"", headers={"Status": status})
         subscriber = start(AUDIT, nats_server.url, "subscribe", "archive")
         subscriber.expect("(stored .*){5}")
-        subscriber.terminate()
+        subscriber.stop()
         jetstream(nats_server, "delete_stream", "RENAMED")
     assert sql("archive.sqlite", "SELECT count(*) FROM events") == [(11,)]
 
@@ -351,7 +351,7 @@ def test_queue_uses_up_no_delivery_during_a_database_outage(start, amqp_url):
     with unavailable(file):
         worker = start(QUEUE, amqp_url, "work")
         worker.expect("unable to open")
-        worker.terminate()
+        worker.stop()
     worker = start(QUEUE, amqp_url + "?heartbeat=60", "work")
     worker.expect("restarted has 2 words")
     for outage, cause in ((locked, "is locked"), (unwritable, "disk I/O")):
@@ -433,7 +433,7 @@ def test_scheduler_outlasts_a_database_outage_but_exits_with_a_corrupt_file_or_w
             ann = start(SCHEDULER, server.url, "ann")
             ann.expect("retrying.*locked")
         ann.expect("tick with")
-        ann.terminate()
+        ann.stop()
         Path("schedule.sqlite").write_text("corrupt" * 100)
         start(SCHEDULER, server.url, "ann").fails_with("not a database")
         with contextlib.closing(KazooClient(server.url.removeprefix("zookeeper://"))) as client:
