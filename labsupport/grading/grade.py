@@ -15,7 +15,7 @@ import json
 import os
 import secrets
 import sys
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -36,7 +36,7 @@ from labsupport.grading.judging import Judge
 from labsupport.grading.options import Options, known
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.remote import addresses
-from labsupport.grading.reports import exports, pages, register, summary, tables
+from labsupport.grading.reports import exports, imports, pages, register, summary, tables
 from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Paper, Results
 from labsupport.grading.sandbox import confinement, sandbox, users
@@ -89,13 +89,20 @@ def load_course(out: Path, names: Sequence[str], has_extra: bool = False) -> Cou
     return Course(pristine, problems, weaknesses, settings, fingerprint(settings.modules))
 
 
-def grade(places: Sequence[str], out: Path, options: Options, progress: Callable[[int, int], None]) -> Results:
+def grade(
+    places: Sequence[str],
+    out: Path,
+    options: Options,
+    progress: Callable[[int, int], None],
+    ask: imports.Ask = imports.no_answer,
+) -> Results:
     """Grade a class and write all results into a folder.
 
     Args:
         places: Folders, archives and notebooks to add. Without any, the marks on record are computed again.
         out: The results folder, which also holds the journal.
         progress: Called with the number of judged answers and their total.
+        ask: Called to learn whether the last tables for Canvas were imported, if no fresh class list shows it.
 
     Raises:
         LearnerError: There is nothing to grade, or an option or a table is not understood.
@@ -140,16 +147,18 @@ def grade(places: Sequence[str], out: Path, options: Options, progress: Callable
             judge.judge(others, pool, progress)
         judge.judge(selected, pool, progress, again=again, replace_outdated=options.regrade)
         pools.close()
-        return write_reports(term, filed, verdicts, course, out)
+        return write_reports(term, filed, verdicts, course, out, ask)
 
 
-def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, out: Path) -> Results:
+def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, out: Path, ask: imports.Ask) -> Results:
     """Enter the marks into the ledger, and write the exports, the tables and the pages."""
     with disk_errors_explained("writing the results", out):
-        found, sheets = term.results(filed, verdicts)
+        found, sheets = term.results(filed, verdicts, ask)
         found = dataclasses.replace(found, problems=(*course.problems, *found.problems), weaknesses=course.weaknesses)
         stamps = Stamps(out, version=f"{course.fingerprint} {found.seed}")
-        found = exports.write(found, out, term.lists.current, sheets, term.delivered, term.ledger.names, stamps)
+        found = exports.write(
+            found, out, term.for_canvas, term.lists.current, sheets, term.delivered, term.ledger.names, stamps
+        )
         tables.write(found, out, stamps)
         register.write(filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, out)
         pages.write(found, out, stamps)
@@ -263,16 +272,46 @@ def _report_sandbox() -> bool:
 def _grade_with_consent(places: Sequence[str], out: Path, options: Options) -> Results:
     """Grade with a progress bar. If that needs the instructor's consent, ask on the terminal, and start again."""
     try:
-        with _progress_display() as progress:
-            return grade(places, out, options, progress)
+        return _grade_with_progress(places, out, options)
     except NoConsent:
-        if sys.stdin is None or not sys.stdin.isatty() or not sys.stderr.isatty():
+        if not _has_terminal():
             raise
         print("Run the submitted code without a sandbox? [y/N] ", end="", file=sys.stderr, flush=True)
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
             raise
-    with _progress_display() as progress:
-        return grade(places, out, dataclasses.replace(options, needs_consent=False), progress)
+    return _grade_with_progress(places, out, dataclasses.replace(options, needs_consent=False))
+
+
+def _grade_with_progress(places: Sequence[str], out: Path, options: Options) -> Results:
+    with contextlib.ExitStack() as display:
+
+        def ask(written: Mapping[str, str]) -> Mapping[str, bool]:
+            display.close()  # The progress bar would draw over the question.
+            return _ask_about_imports(written)
+
+        return grade(places, out, options, display.enter_context(_progress_display()), ask)
+
+
+def _has_terminal() -> bool:
+    return sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty()
+
+
+def _ask_about_imports(written: Mapping[str, str]) -> dict[str, bool]:
+    """Act as an `imports.Ask` on the terminal. Each wrong answer has a cost, so Enter alone chooses neither."""
+    answers: dict[str, bool] = {}
+    if not _has_terminal():
+        return answers
+    print("An import replaces marks that were typed in Canvas, so imported rows are left out.", file=sys.stderr)
+    for name, time in written.items():
+        while name not in answers:
+            question = imports.QUESTION.format(file=imports.file_name(name), written=time)
+            print(f"{question} [y/n] ", end="", file=sys.stderr, flush=True)
+            if not (line := sys.stdin.readline()):
+                print(file=sys.stderr)
+                return answers
+            if (word := line.strip().lower()) in ("y", "yes", "n", "no"):
+                answers[name] = word.startswith("y")
+    return answers
 
 
 def _show(found: Results, out: Path) -> None:

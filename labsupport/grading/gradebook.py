@@ -41,6 +41,7 @@ MAYBE_UNMATCHED = (
 )
 LET_CANVAS_DEDUCT = "; to leave late penalties to Canvas, set lms_deducts = true in term.toml"
 NOT_IN_TABLE = "{table} has no mark for this learner; enter the mark, 0 or EX there"
+PASS_WORKSHEET = "; or grade the download again with its grading worksheet in --class, which has all the times"
 SET_DUE = "; a time also needs the assignment's due date in term.toml"
 SET_ZONE = "; a local time, also one from the LMS, needs time_zone in term.toml"
 
@@ -73,6 +74,7 @@ class Folder:
         was_final: Whether that earlier mark was exported or excused.
         extensions, unread_extension: The deadlines that the LMS states, and why one of them cannot be read.
         replaced: The IDs of the wrong files after which the learner has submitted readable work.
+        timeless: See `Row.work_without_time`.
     """
 
     submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
@@ -86,6 +88,7 @@ class Folder:
     extensions: list[datetime.datetime] = dataclasses.field(default_factory=list)
     unread_extension: str = ""
     replaced: set[str] = dataclasses.field(default_factory=set)
+    timeless: frozenset[str] = frozenset()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -476,7 +479,7 @@ class Gradebook:
         is_unread = bool(folder.unread_extension) and overall.due is None and overall.late is None
         if deadlines := list(filter(None, map(part.rules.deadline, [*overall.extensions, *folder.extensions]))):
             overall = dataclasses.replace(overall, due=max(deadlines))
-        lateness = _lateness(part, one.hand_in, overall)
+        lateness = _lateness(part, one.hand_in, overall, folder)
         reopened = []
         if not overall.confirmed and any(map(_may_earn, marks)):
             if lateness.needs_time:
@@ -501,6 +504,8 @@ class Gradebook:
         advice = SET_DUE if not assignment.rules.due else "" if self.policy.time_zone else SET_ZONE
         if file.system is System.CANVAS and file.late:
             advice += LET_CANVAS_DEDUCT
+        if file.system is System.MOODLE and not file.unread_time:
+            advice += PASS_WORKSHEET
         why = file.unread_time or "the download does not show it"
         return Reason(Kind.NEEDS_TIME, name=assignment.name, why=why, percent=lateness.percent, advice=advice)
 
@@ -578,7 +583,7 @@ def _rank(version: tuple[Notebook, Paper]) -> tuple[object, ...]:
     return -paper.points, is_open, paper.late_percent, -awarded, paper.late, -one.begun, one.name, one.digest
 
 
-def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Lateness:
+def _lateness(assignment: Assignment, file: HandIn, change: Adjustment, folder: Folder) -> Lateness:
     rules = assignment.rules
     if change.late is False:
         return Lateness()
@@ -587,7 +592,9 @@ def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Laten
     if change.late and not (found.is_late and time):
         return dataclasses.replace(rules, grace=datetime.timedelta()).lateness(None, is_flagged=True)
     has_deadline = rules.deadline(change.due) or file.system is System.CANVAS
-    if file.needs_time and not time and rules.has_penalty and has_deadline:
+    # Moodle knows the time, so its absence does not mean that the work was punctual, as it does for a plain folder.
+    needs_worksheet = file.system is System.MOODLE and bool(file.source) and file.work not in folder.timeless
+    if (file.needs_time or needs_worksheet) and not time and rules.has_penalty and has_deadline:
         return Lateness(needs_time=True)
     return found
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError
 from labsupport.grading import journal
-from labsupport.grading.reports import canvas, exports, pages, register, stamps, tables
+from labsupport.grading.reports import exports, pages, register, stamps, tables
 
 LEDGER = "record/ledger.json"
 TERM_OUTPUTS = (
@@ -25,8 +25,7 @@ TERM_OUTPUTS = (
     tables.JSON_FILE,
     register.HISTORY,
     register.SUBMISSIONS,
-    canvas.COMBINED,
-    canvas.TOTALS,
+    *exports.TERM_FILES,
 )
 
 

@@ -96,7 +96,7 @@ class Canvas:
 
     Args:
         learners: The cells login and group, by name.
-        maxima: The maximum of each lesson.
+        maxima: The maximum of each lesson, and optionally of "term".
     """
 
     def __init__(self, learners, maxima):
@@ -117,7 +117,7 @@ class Canvas:
         self.marks[name, lesson] = mark
 
     def download(self):
-        titles = [f"Lesson {lesson} (5{lesson})" for lesson in self.maxima]
+        titles = ["Term total (9)" if one == "term" else f"Lesson {one} (5{one})" for one in self.maxima]
         rows = [
             ["Student", "ID", "SIS Login ID", "group", *titles],
             ["Points Possible", "", "", "", *self.maxima.values()],
@@ -128,6 +128,13 @@ class Canvas:
 
     def upload(self, out):
         for lesson in self.maxima:
-            for row in _records(out / f"canvas_{lesson}.csv")[1:]:
-                if row["Student"] in self.learners:
-                    self.edit(row["Student"], float(list(row.values())[-1]), lesson)
+            self.marks |= self.read(out / f"canvas_{lesson}.csv")
+
+    def read(self, path):
+        """Return the marks that an import of one file would set."""
+        found = {}
+        for row in _records(path)[1:]:
+            for title in list(row)[5:] if row["Student"] in self.learners else ():
+                lesson = "term" if title.startswith("Term total") else re.search(r"\d\d", title)[0]
+                found[row["Student"], lesson] = float(row[title])
+        return found

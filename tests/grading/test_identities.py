@@ -168,19 +168,20 @@ def test_two_spellings_can_be_joined_without_a_class_list(tmp_path):
     assert (done.points, done.status) == ({"Ada Quill": 15}, 0)
 
 
-def test_two_moodle_learners_with_the_same_name_get_exactly_two_rows(tmp_path):
+def test_two_moodle_learners_with_the_same_name_get_exactly_two_marks(tmp_path):
     files = pair("Jo Roe_7_assignsubmission_file/*", "Jo Roe_8_assignsubmission_file/*")
     done = run(
         tmp_path, files, listed="First name,Last name,Email address\nJo,Roe,a@example.org\nJo,Roe,b@example.org\n"
     )
-    assert (done.points, done.status) == ({"Jo Roe (7)": 5, "Jo Roe (8)": 3}, 0)
-    assert done.moodle() == {"Participant 7": "5.00", "Participant 8": "3.00"}
+    assert (done.points, done.status) == ({"Jo Roe (7)": 5, "Jo Roe (8)": 3}, 1)
+    assert not done.results.open and "needs the assignment's grading worksheet" in done.printed
 
 
 def test_a_moodle_participant_number_is_not_mistaken_for_a_class_list_id(tmp_path):
     files = pair("Ada Quill_2_assignsubmission_file/*", "Ben Okoro_1_assignsubmission_file/*")
     done = run(tmp_path, files, listed="learner,id\nAda Quill,1\nBen Okoro,2\n")
     assert done.points == {"Ada Quill": 5, "Ben Okoro": 3}
+    done = run(tmp_path, files, listed="Identifier,Full name\nParticipant 2,Ada Quill\nParticipant 1,Ben Okoro")
     assert done.moodle() == {"Participant 2": "5.00", "Participant 1": "3.00"}
 
 
@@ -189,8 +190,8 @@ def test_a_learner_with_a_different_moodle_number_in_each_assignment_gets_one_ro
         "a.zip": zipped({f"Ada Quill_17_assignsubmission_file/{FIRST}": RIGHT}),
         "b.zip": zipped({f"Ada Quill_31_assignsubmission_file/{SECOND}": RIGHT_SECOND}),
     }
-    done = run(tmp_path, files)
-    assert (done.points, done.status) == ({"Ada Quill": 15}, 0)
+    done = run(tmp_path, files, listed="Identifier,Full name\nParticipant 31,Ada Quill")
+    assert done.points == {"Ada Quill": 15} and not (done.out / "moodle_00.csv").exists()
     assert done.moodle(name="moodle_01.csv") == {"Participant 31": "10.00"}
 
 

@@ -15,6 +15,7 @@ import pytest
 from labsupport.errors import LearnerError
 from labsupport.grading.reports import canvas
 from labsupport.lessons import catalogue
+from tests.grading import model_lms
 from tests.grading.downloads import (
     FIRST,
     PARTLY,
@@ -233,27 +234,69 @@ def test_the_worksheet_of_an_anonymous_assignment_is_filled_in(header, prefix, t
     assert done.status == 0
 
 
-def test_the_worksheet_of_another_assignment_supplies_only_its_language(tmp_path):
-    done = run(tmp_path, MOODLE_TWO, listed=worksheet(GERMAN, "Teilnehmer/in", first=18))
-    assert done.moodle("Bewertung") == {"Teilnehmer/in17": "5.00", "Teilnehmer/in18": "3.00"}
+LATE_PENALTY = 'time_zone = "UTC"\nlate_percent_per_day = 10\n[assignments.00]\ndue = "2020-01-01 09:07"\n'
 
 
-def test_a_learner_without_a_participant_number_gets_no_row(tmp_path):
-    listed = "First name,Last name,ID number,Email address\nTessa,Amber,,\nOmar,Birch,,\nLena,Cedar,,\n"
-    done = run(tmp_path, MOODLE_TWO, listed=listed)
-    assert done.moodle() == {"Participant 17": "5.00", "Participant 18": "3.00"}
-    assert "participant numbers are unknown: Lena Cedar" in done.printed
+@pytest.mark.parametrize(
+    ("files", "listed"),
+    [
+        (MOODLE_TWO, ""),
+        (MOODLE_TWO, "First name,Last name\nTessa,Amber\nOmar,Birch\nLena,Cedar\n"),
+        (MOODLE_TWO, worksheet(GERMAN, "Teilnehmer/in", first=18)),
+        (MOODLE_GROUPS, ""),
+        ({f"Byzantine Generals_5_assignsubmission_file/{FIRST}": RIGHT}, ""),
+    ],
+    ids=["no list", "own list", "another assignment's worksheet", "groups", "a group that is named like a person"],
+)
+def test_a_moodle_download_gets_no_table_without_its_worksheet(files, listed, tmp_path):
+    done = run(tmp_path, files, listed=listed)
+    assert (list(done.out.glob("moodle*")), done.status, done.results.open) == ([], 1, {})
+    assert "needs the assignment's grading worksheet" in done.printed and max(done.points.values()) == 5
+    # A site may have no worksheets, so the request does not fail every later run.
+    done = run(tmp_path, {}, place=None)
+    assert done.status == 0 and "needs the assignment's grading worksheet" in done.printed
 
 
-def test_the_id_from_one_lms_is_never_exported_to_the_other(tmp_path):
+def test_a_mark_waits_for_the_worksheets_time_unless_it_has_no_points_to_lose(grade):
+    lms = model_lms.Moodle(["ann", "bob", "cyd"])
+    files = {lms.submit("ann"): RIGHT, lms.submit("bob"): RIGHT, lms.submit("cyd"): UNTOUCHED}
+    grade(files, policy=LATE_PENALTY)
+    done = grade()
+    assert done.points == {"cyd": 0} and "again with its grading worksheet in --class" in done.printed
+    assert grade(listed=lms.download()).moodle() == {"Participant 3": "0.00"}
+    done = grade(files, listed=lms.download())
+    assert (list(done.moodle().values()), done.status) == (["5.00", "4.50", "0.00"], 0)
+
+
+@pytest.mark.parametrize(
+    ("files", "flags", "policy"),
+    [
+        ({f"ann/{FIRST}": RIGHT}, (), LATE_PENALTY),
+        (MOODLE_TWO, ("--submitted", "2020-01-01 09:00"), LATE_PENALTY),
+        (MOODLE_TWO, (), LATE_PENALTY.replace("late_percent_per_day = 10", "")),
+    ],
+    ids=["a plain folder", "a stated time", "no penalty"],
+)
+def test_other_work_does_not_wait_for_a_worksheet(files, flags, policy, grade):
+    done = grade(files, *flags, policy=policy)
+    assert not done.results.open and max(done.points.values()) == 5
+
+
+def test_a_mark_that_an_earlier_release_exported_without_a_time_stays_final_but_new_work_waits(grade):
+    out = grade(MOODLE_TWO, policy=LATE_PENALTY.replace("day = 10", "day = 0")).out
+    ledger = json.loads((out / "record/ledger.json").read_text())
+    for rows in ledger["rows"].values():
+        del rows["00"]["timeless"]
+    (out / "record/ledger.json").write_text(json.dumps(ledger))
+    for _ in range(2):
+        assert grade(policy=LATE_PENALTY).points == {"Tessa Amber": 5, "Omar Birch": 3}
+    grade({f"Omar Birch_18_assignsubmission_file/{FIRST}": RIGHT})
+    assert list(grade().results.open) == ["Omar Birch"]
+
+
+def test_the_id_from_moodle_is_never_exported_to_canvas(tmp_path):
     done = run(tmp_path, CANVAS_TWO | {f"Lena Cedar_17_assignsubmission_file/{FIRST}": RIGHT})
-    assert list(done.moodle()) == ["Participant 17"] and list(done.canvas()) == ["4101", "4102", "Lena Cedar"]
-
-
-def test_a_groups_id_is_not_exported_as_a_participant_number(tmp_path):
-    done = run(tmp_path, MOODLE_GROUPS)
-    assert (done.moodle(), done.status) == ({}, 1) and "grading worksheet" in done.printed
-    assert done.points == {"Team A": 5, "Default group": 3}
+    assert list(done.canvas()) == ["4101", "4102", "Lena Cedar"]
 
 
 @pytest.mark.parametrize(
@@ -275,8 +318,9 @@ def test_a_different_maximum_in_moodle_requires_the_scale_option(tmp_path):
 
 
 def test_a_mark_that_moodle_would_skip_needs_a_review(tmp_path):
-    done = run(tmp_path, MOODLE_TWO, changes=f"{CHANGES}Tessa Amber,00,1\n")
-    assert (list(done.moodle()), done.status) == (["Participant 18"], 1) and "above the maximum" in done.printed
+    done = run(tmp_path, MOODLE_TWO, listed=worksheet(), changes=f"{CHANGES}Tessa Amber,00,1\n")
+    assert (set(done.moodle()), done.status) == ({"Participant 18", "Participant 19"}, 1)
+    assert "above the maximum" in done.printed
 
 
 @pytest.mark.parametrize(
@@ -298,13 +342,13 @@ def test_a_shortened_worksheet_is_completed_if_its_language_is_known(tmp_path):
 
 def test_two_lessons_do_not_overwrite_each_other_in_one_assignment(tmp_path):
     files = MOODLE_TWO | {name.replace(FIRST, SECOND): RIGHT_SECOND for name in MOODLE_TWO}
-    assert run(tmp_path, files).status == 1
-    assert run(tmp_path, files, "--lesson", "00").status == 0
+    assert "would go to the same assignment" in run(tmp_path, files, listed=worksheet()).printed
+    assert run(tmp_path, files, "--lesson", "00", listed=worksheet()).status == 0
 
 
 def test_moodle_displays_the_feedback_as_it_was_written(tmp_path):
     comment = "-1 for <style>; +1 for effort\n@Omar: =fine"
-    done = run(tmp_path, MOODLE_TWO, changes=f'{CHANGES}Omar Birch,00,,,"{comment}"\n')
+    done = run(tmp_path, MOODLE_TWO, listed=worksheet(), changes=f'{CHANGES}Omar Birch,00,,,"{comment}"\n')
     stored = done.moodle("Feedback comments")["Participant 18"]
     displayed = html.unescape(re.sub("<[^>]*>", "", stored.replace("\n", "").replace("<br>", "\n")))
     assert displayed == f"{comment}\n00.1 0/2 · 00.2 3/3\nCheck of 00.1: {SUMMARY}"
@@ -349,4 +393,4 @@ def test_regrading_removes_a_now_undecided_mark_from_the_exports(tmp_path):
     ],
 )
 def test_a_change_that_was_meant_for_this_run_is_never_dropped_silently(changes, status, tmp_path):
-    assert run(tmp_path, MOODLE_TWO, changes=changes).status == status
+    assert run(tmp_path, MOODLE_TWO, listed=worksheet(), changes=changes).status == status

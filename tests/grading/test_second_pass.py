@@ -260,12 +260,11 @@ def test_a_file_that_arrives_after_the_upload_needs_a_fresh_worksheet(grade):
     assert (done.moodle(), lms.mark("bob")) == ({"Participant 2": "5.00"}, 5)
 
 
-@pytest.mark.parametrize("has_worksheet", [True, False])
 @pytest.mark.parametrize("line", ["ann,00.1,,,,,,,1", "ann,00,,,See me."])
-def test_a_decision_after_the_upload_is_named_until_a_fresh_worksheet_arrives(line, has_worksheet, grade):
+def test_a_decision_after_the_upload_is_named_until_a_fresh_worksheet_arrives(line, grade):
     lms = model_lms.Moodle(["ann", "bob"])
     files = {lms.submit("ann"): PARTLY, lms.submit("bob"): RIGHT}
-    done = grade(files, listed=lms.download() if has_worksheet else "")
+    done = grade(files, listed=lms.download())
     assert "will skip" not in done.printed
     lms.upload(done.out)
     assert "will skip" in grade(lines=line).printed
@@ -350,7 +349,7 @@ def test_a_mark_that_was_set_back_to_an_earlier_export_waits(grade):
 def test_a_mark_returns_to_canvas_after_another_may_have_been_imported(grade):
     assert grade({BOB: PARTLY}, listed=f"{CANVAS}bob,2,b,3").canvas() == {}
     assert grade(lines="bob,00,1").canvas() == {"2": "4.00"}
-    assert grade(lines="bob,00,0").canvas() == {"2": "3.00"}
+    assert grade(lines="bob,00,0", imported=None).canvas() == {"2": "3.00"}
 
 
 def test_a_kept_mark_is_not_rounded_to_the_graders_points(grade):

@@ -11,6 +11,7 @@ import datetime
 import itertools
 import json
 import math
+import random
 import shutil
 import tempfile
 from pathlib import Path
@@ -455,6 +456,113 @@ class Week(RuleBasedStateMachine):
         for name in set(LEARNERS) - {*self.typed_marks, *self.typed_comments} if self.is_moodle else ():
             start = f"{self.remarks[name].replace('`', '')} 00.1 {self.earned[name] - 3}/2".split()
             assert model_lms.displayed(self.lms.grades[name].comment).split()[: len(start)] == start
+
+
+class Imports:
+    """Two assignments and the term total in Canvas, with lists that are fresh, old or absent.
+
+    The instructor imports a file at most once, skips some exports, types marks at any time, and answers truthfully.
+    """
+
+    COLUMNS = ("00", "01", "term")
+
+    def __init__(self, folder, seed):
+        self.folder = folder
+        self.out = folder / "out"
+        self.random = random.Random(seed)
+        self.lms = model_lms.Canvas({name: (name, "") for name in LEARNERS}, {"00": 5, "01": 10, "term": 100})
+        self.numbers = itertools.count(1)
+        self.added = {}
+        self.marks = {}
+        self.changed = set()  # The grader's mark has changed since it was last imported.
+        self.typed = set()
+        self.shown = set()  # A list has shown the typed mark.
+        self.imported = {}
+        self.was_always_asked = True
+        for lesson, name in NOTEBOOKS.items():
+            files = {f"{lesson}/{self.lms.submit(one)}": notebook(name, "WRONG_ANSWER") for one in LEARNERS}
+            self.grade(files=files, place=lesson, listed=self.lms.download())
+
+    def version(self, column):
+        path = self.out / f"canvas_{column}.csv"
+        return (path.stat().st_ino, path.stat().st_mtime_ns) if path.exists() else None
+
+    def offered(self, suffix=""):
+        tables = [self.lms.read(self.out / f"canvas_{column}{suffix}.csv") for column in self.COLUMNS]
+        return {key: mark for table in tables for key, mark in table.items()}
+
+    def grade(self, *flags, files=None, place=None, listed="", has_terminal=True):
+        def answer(written):
+            assert not listed, "a fresh list leaves no question"
+            self.was_always_asked &= has_terminal
+            return {one: self.imported.get(one) == self.version(one) for one in written if has_terminal}
+
+        lines = [f"{name},{lesson},{points}" for (name, lesson), points in self.added.items()]
+        changes = "\n".join(["learner,lesson,points", *lines])
+        done = run(self.folder, files or {}, *flags, place=place, listed=listed, changes=changes, imported=answer)
+        marks = {}
+        for one in done.results.learners:
+            marks |= {(one.name, paper.lesson.name): paper.points for paper in one.papers if paper.is_final}
+            if one.percent is not None and done.results.has_totals:
+                marks[one.name, "term"] = one.percent
+        self.changed |= {key for key, mark in marks.items() if self.marks.get(key) != mark}
+        self.marks = marks
+        assert self.lms.read(self.out / "canvas.csv").items() <= self.offered().items() <= marks.items()
+        # No mark is out of reach. The full tables are needed only after a question that could not be asked.
+        within_reach = self.lms.marks | self.offered() | ({} if self.was_always_asked else self.offered(".full"))
+        assert all(within_reach.get(key) == mark for key, mark in marks.items() if key not in self.typed)
+
+    def change_a_mark(self):
+        key = self.random.choice(LEARNERS), self.random.choice(["00", "01"])
+        if key not in self.shown:  # A decision on a waiting mark is the instructor's consent to replace the typed one.
+            self.added[key] = self.random.choice([0, 1, 2])
+        old_list = self.random.choice([(), ("--class", str(self.folder / "class.csv"))])
+        self.grade(*old_list, has_terminal=self.random.random() < 0.6)
+
+    def change_nothing(self):
+        before = {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in self.out.glob("canvas*")}
+        self.grade("--class", str(self.folder / "class.csv"))
+        assert before == {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in self.out.glob("canvas*")}
+
+    def type_a_mark(self):
+        key = self.random.choice(LEARNERS), self.random.choice(self.COLUMNS)
+        self.lms.marks[key] = round(1 + next(self.numbers) / 100, 2)
+        self.typed.add(key)
+
+    def import_some_files(self, share=0.7):
+        for column in self.COLUMNS:
+            if self.imported.get(column) != self.version(column) and self.random.random() < share:
+                self.imported[column] = self.version(column)
+                rows = self.lms.read(self.out / f"canvas_{column}.csv")
+                lost = self.typed & rows.keys()
+                assert lost <= self.changed - self.shown
+                self.typed -= lost
+                self.changed -= rows.keys()
+                self.lms.marks |= rows
+
+    def pass_a_fresh_list(self):
+        self.shown = set(self.typed)
+        self.was_always_asked = True
+        self.grade(listed=self.lms.download())
+
+    def accept_and_complete(self):
+        self.pass_a_fresh_list()
+        self.typed = set()
+        self.shown = set()
+        self.grade("--accept")
+        self.import_some_files(share=1)
+        assert self.lms.marks == self.marks
+
+
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 60), marks=pytest.mark.long)], ids=["few", "many"])
+def test_a_mark_typed_between_two_imports_survives_and_a_fresh_list_brings_every_missing_mark(seeds, tmp_path):
+    for seed in seeds:
+        term = Imports(tmp_path / f"seed-{seed}", seed)
+        steps = [term.change_a_mark, term.type_a_mark, term.import_some_files, term.change_nothing]
+        steps += [term.pass_a_fresh_list, term.accept_and_complete]
+        for step in term.random.choices(steps, weights=[8, 5, 7, 1, 1.5, 0.5], k=24):
+            step()
+        term.accept_and_complete()
 
 
 class Corrections(RuleBasedStateMachine):

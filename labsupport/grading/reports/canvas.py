@@ -5,29 +5,31 @@ these tables have no empty mark: a learner who is excused or has no final mark g
 "Title (ID)" or by its exact title, and a learner by user ID, login or name, in that order.
 
 The import has no guard against a stale table: it replaces every mark that differs from its row. A mark that the
-gradebook export already shows therefore gets no row, so that a later edit in Canvas survives.
+gradebook export already shows therefore gets no row, so that a later edit in Canvas survives. Nor does a mark that
+was imported since then; see `imports`.
 """
 
 from __future__ import annotations
 
 import collections
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.names import letters
 from labsupport.grading.intake.roster import Entry, Roster
 from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reports import imports
 from labsupport.grading.reports.tables import as_text
 from labsupport.grading.reports.upload import Delivered, Deliveries, LmsMark, Upload, named, some
 from labsupport.grading.results import Export, Learner, Paper, Results
 
 COMBINED = "canvas.csv"
-TOTALS = "canvas_term.csv"
+TERM = "term"  # No assignment can have this name.
+TOTALS = imports.file_name(TERM)
 TOTALS_TITLE = "Term total"
 HEADER = ("Student", "ID", "SIS User ID", "SIS Login ID", "Section")
 POINTS_POSSIBLE = ("    Points Possible", "", "", "", "")
@@ -82,10 +84,32 @@ class Student(NamedTuple):
     id: str
     login: str
 
+    @property
+    def key(self) -> str:
+        """The value by which Canvas finds the learner."""
+        return self.id or self.name
 
-def file_name(lesson: Lesson) -> str:
-    """Return the name of the CSV file with one lesson's marks for Canvas."""
-    return f"canvas_{lesson.number}.csv"
+
+class _Filling(NamedTuple):
+    """A column, the marks that the class list does not show in it, and the description of their file."""
+
+    column: Column
+    unseen: Mapping[Student, float]
+    marks: imports.Marks
+    description: str
+
+    def rows(self, table: imports.Table) -> dict[Student, float]:
+        return {student: points for student, points in self.unseen.items() if student.key in table.rows}
+
+
+_Students = Mapping[str, Sequence[tuple[Student, Entry | None]]]
+# This updates the record of the imports. It returns the tables, and the names of those that it has renewed.
+Choose = Callable[[Mapping[str, imports.Marks]], tuple[Mapping[str, imports.Table], Collection[str]]]
+
+
+def full_name(file: str) -> str:
+    """Return the name of the table beside `file` that also has the marks of the earlier exports."""
+    return f"{file.removesuffix('.csv')}.full.csv"
 
 
 def validate_choices(choices: Sequence[str], lessons: Collection[str], roster: Roster) -> None:
@@ -174,8 +198,8 @@ def _titled(columns: Mapping[int, str], titles: Collection[str]) -> list[int]:
     ]
 
 
-def upload(results: Results, roster: Roster, delivered: Deliveries) -> Upload:
-    """Build the tables for Canvas's gradebook import: one per lesson, and one that combines all lessons.
+def upload(results: Results, roster: Roster, delivered: Deliveries, choose: Choose) -> Upload:
+    """Build the tables for Canvas's gradebook import: one per lesson, one that combines them, and the term totals.
 
     The combined table is the one that earlier releases wrote.
     """
@@ -184,85 +208,146 @@ def upload(results: Results, roster: Roster, delivered: Deliveries) -> Upload:
     names = [file.lms for learner in results.learners for paper in learner.papers for file in paper.files]
     is_used = roster.is_canvas or choices or any(lms and lms.system is System.CANVAS for lms in names)
     students = _students(results, roster)
-    columns: dict[str, Column] = {}
-    marks: dict[str, dict[Student, float]] = {}
-    changed: set[Student] = set()
+    fillings = {}
     for lesson in results.lessons:
-        column = column_of(lesson, roster)
-        if column.rivals:
-            plan.unresolved.append(
-                f"No marks for {named(lesson.number)} were exported to Canvas, because several columns fit it: "
-                f'{some(column.rivals)}. Choose one with --canvas-column "{lesson.number}={column.rivals[0]}".'
-            )
-            continue
-        factor = plan.factor(lesson, column.maximum, "Canvas")
-        if factor is None:
-            continue
-        column = column._replace(maximum=lesson.points * factor)
-        final = _marks(results.papers(lesson), students, column, factor, plan)
-        present = {
-            student
-            for learner, paper in results.papers(lesson)
-            for student, entry in students[learner.name]
-            if delivered.get((learner.name, lesson.name), Delivered()).has_mark
-            or (entry and entry.row.cell(column.position) and not _may_overwrite(paper))
-        }
-        rows = {student: points for student, points in final.items() if student not in present}
-        changed.update(rows)
-        if rows:
-            columns[lesson.number] = column
-            marks[lesson.number] = final
-            plan.tables[file_name(lesson)] = _table([column], [rows])
-        if rows and is_used:
-            description = f'Import into the Canvas gradebook. It fills the column "{column.title}".'
-            plan.listed.append(Export(file_name(lesson), f"{description} Rows: {len(rows)}."))
-        if rows and is_used and column.position is None and (roster.is_canvas or not choices):
-            note = (
-                f'{file_name(lesson)} fills the column "{column.title}". If your assignment has another title, name it '
-                f'with --canvas-column "{lesson.number}=TITLE", or Canvas will offer to create a new one.'
-            )
-            if roster.is_canvas:
-                plan.warnings.append(f"The gradebook export has no column for {named(lesson.number)}. {note}")
-            else:
-                plan.listed[-1] = Export(file_name(lesson), f"Import into the Canvas gradebook. {note}")
-    if not names or not all(lms and lms.system is System.CANVAS and lms.is_anonymous for lms in names):
-        _combine(results, columns, marks, changed, plan, is_used=bool(is_used))
-    totals = {
-        student: one.percent
-        for one in results.learners
-        for student, _ in students[one.name]
-        if one.percent is not None and (one.name, TOTALS) not in delivered
-    }
+        if filling := _of_lesson(lesson, results, roster, students, delivered, plan):
+            fillings[lesson.name] = filling
     # Only Canvas knows the totals after its own late penalties.
-    if totals and results.has_totals and not any(lesson.rules.lms_deducts for lesson in results.lessons):
-        plan.tables[TOTALS] = _table([totals_column(roster)], [totals])
-        if is_used:
-            plan.listed.append(Export(TOTALS, f'Fills the Canvas column "{TOTALS_TITLE}" with the percentages.'))
-    if not is_used and (any(names) or roster.worksheet):
-        return Upload(plan.tables)  # The class uses another LMS, so advice about Canvas would only distract.
+    if results.has_totals and not any(lesson.rules.lms_deducts for lesson in results.lessons):
+        fillings[TERM] = _of_totals(results, roster, students, delivered)
+    if is_used:
+        tables, renewed = choose({name: one.marks for name, one in fillings.items()})
+    else:  # Nothing suggests that these files go to Canvas, so they stay complete, and raise no question.
+        tables = {name: imports.Table("", rows=dict(one.marks.final)) for name, one in fillings.items()}
+        renewed = tables.keys()
+    for name, filling in fillings.items():
+        _add_files(imports.file_name(name), filling, tables[name], name in renewed, plan)
+        if tables[name].rows and name != TERM and roster.is_canvas and filling.column.position is None:
+            plan.warnings.append(f"The gradebook export has no column for {named(name)}. {_note(name, filling.column)}")
+    if not names or not all(lms and lms.system is System.CANVAS and lms.is_anonymous for lms in names):
+        assigned = {paper.lesson.name for one in results.learners for paper in one.papers if not paper.is_stray}
+        _combine({name: one for name, one in fillings.items() if name in assigned}, tables, plan, bool(is_used))
+    if not renewed:
+        plan.unchanged.update(plan.tables)
+    if not is_used:
+        plan.listed.clear()
+        if any(names) or roster.worksheet:
+            return Upload(plan.tables)  # The class uses another LMS, so advice about Canvas would only distract.
     return plan
 
 
+def _of_lesson(
+    lesson: Assignment, results: Results, roster: Roster, students: _Students, delivered: Deliveries, plan: Upload
+) -> _Filling | None:
+    """Return a lesson's marks, or explain in `plan` why none can be exported."""
+    column = column_of(lesson, roster)
+    if column.rivals:
+        plan.unresolved.append(
+            f"No marks for {named(lesson.number)} were exported to Canvas, because several columns fit it: "
+            f'{some(column.rivals)}. Choose one with --canvas-column "{lesson.number}={column.rivals[0]}".'
+        )
+        return None
+    factor = plan.factor(lesson, column.maximum, "Canvas")
+    if factor is None:
+        return None
+    column = column._replace(maximum=lesson.points * factor)
+    final = _marks(results.papers(lesson), students, column, factor, plan)
+    states = {}
+    for learner, paper in results.papers(lesson):
+        if not paper.is_final:
+            continue
+        state = delivered.get((learner.name, lesson.name), Delivered())
+        for student, entry in students[learner.name]:
+            is_kept = entry and entry.row.cell(column.position) and not _may_overwrite(paper)
+            states[student] = state._replace(has_mark=True) if is_kept else state
+    description = f'Import into the Canvas gradebook. It fills the column "{column.title}".'
+    if not roster.is_canvas and not any(one.rules.canvas_column for one in results.lessons):
+        description = f"Import into the Canvas gradebook. {_note(lesson.name, column)}"
+    return _filling(column, final, states, _on_list(students, roster), description)
+
+
+def _of_totals(results: Results, roster: Roster, students: _Students, delivered: Deliveries) -> _Filling:
+    final = {}
+    states = {}
+    for learner in results.learners:
+        for student, _ in students[learner.name]:
+            if learner.percent is not None:
+                final[student] = learner.percent
+                states[student] = delivered.get((learner.name, TOTALS), Delivered())
+    description = f'Fills the Canvas column "{TOTALS_TITLE}" with the percentages.'
+    return _filling(totals_column(roster), final, states, _on_list(students, roster), description)
+
+
+def _on_list(students: _Students, roster: Roster) -> set[str]:
+    """Return the learners whose marks the class list shows. It omits those who have left, and other sections."""
+    rows = [row for own in students.values() for row in own]
+    return {student.key for student, entry in rows if roster.is_canvas and entry and not entry.has_left}
+
+
+def _filling(
+    column: Column,
+    final: Mapping[Student, float],
+    states: Mapping[Student, Delivered],
+    listed: set[str],
+    description: str,
+) -> _Filling:
+    unseen = {student: points for student, points in final.items() if not states[student].has_mark}
+    marks = imports.Marks(
+        column=letters(ASSIGNMENT_ID.sub("", column.title)),
+        final={student.key: points for student, points in final.items()},
+        unseen={student.key for student in unseen},
+        listed=listed,
+        repeated={student.key for student in final if states[student].is_repeated},
+        replacing={student.key for student in final if states[student].is_replacing},
+    )
+    return _Filling(column, unseen, marks, description)
+
+
+def _note(assignment: str, column: Column) -> str:
+    return (
+        f'{imports.file_name(assignment)} fills the column "{column.title}". If your assignment has another title, '
+        f'name it with --canvas-column "{assignment}=TITLE", or Canvas will offer to create a new one.'
+    )
+
+
+def _add_files(file: str, filling: _Filling, table: imports.Table, is_renewed: bool, plan: Upload) -> None:
+    """Add one column's table to `plan`, and the full table if some marks may never have been imported."""
+    if rows := filling.rows(table):
+        plan.tables[file] = _table([filling.column], [rows])
+        description = f"{filling.description} Rows: {len(rows)}."
+        if is_renewed:
+            plan.listed.append(Export(file, description))
+        else:
+            plan.unchanged.add(file)
+            since = f"unchanged since {table.written}. Import it only if you have not done so yet."
+            plan.listed.append(Export(file, f"{description} It is {since}", f"{file} is {since}"))
+    if assumed := filling.marks.unseen & set(table.assumed) - table.rows.keys():
+        full = full_name(file)
+        plan.tables[full] = _table([filling.column], [filling.unseen])
+        advice = (
+            f"If you have not imported the earlier {file}, import {full} instead, or run grade with a fresh class "
+            f"list. The full table repeats earlier marks ({len(assumed)}), and replaces any that were typed in Canvas."
+        )
+        plan.listed.append(Export(full, advice, advice))
+
+
 def _combine(
-    results: Results,
-    columns: Mapping[str, Column],
-    marks: Mapping[str, Mapping[Student, float]],
-    changed: Collection[Student],
-    plan: Upload,
-    is_used: bool,
+    fillings: Mapping[str, _Filling], tables: Mapping[str, imports.Table], plan: Upload, is_used: bool
 ) -> None:
-    """Add a combined table of the assigned lessons to `plan`. It lists the `changed` learners who have all marks."""
-    marks = {number: {one: own[one] for one in own if one in changed} for number, own in marks.items()}
-    assigned = {paper.lesson.number for one in results.learners for paper in one.papers if not paper.is_stray}
-    numbers = [number for number in marks if number in assigned]
-    table = _table([columns[number] for number in numbers], [marks[number] for number in numbers])
-    plan.tables[COMBINED] = table
-    everybody = {student for number in numbers for student in marks[number]}
-    incomplete = sorted(student.name for student in everybody if any(student not in marks[each] for each in numbers))
+    """Add a table of the last export's lessons to `plan`. It lists the learners who have a row for each of them."""
+    latest = {name: one.rows(tables[name]) for name, one in fillings.items() if tables[name].is_latest}
+    marks = {name: rows for name, rows in latest.items() if rows}
+    plan.tables[COMBINED] = _table([fillings[name].column for name in marks], list(marks.values()))
+    is_left_alone = any(tables[name].rows for name in fillings.keys() - latest.keys())
+    if is_left_alone or any(full_name(imports.file_name(name)) in plan.tables for name in fillings):
+        unseen = [one for one in fillings.values() if one.unseen]
+        plan.tables[full_name(COMBINED)] = _table([one.column for one in unseen], [one.unseen for one in unseen])
+    everybody = {student for rows in marks.values() for student in rows}
+    incomplete = sorted(student.name for student in everybody if any(student not in rows for rows in marks.values()))
     if incomplete and is_used:
         note = (
-            f"{COMBINED} leaves out the learners who lack a mark in some lesson, because an empty cell would erase a "
-            f"mark in Canvas: {some(incomplete)}. Import the canvas_NN.csv files instead."
+            f"{COMBINED} leaves out the learners who lack a new mark in some lesson, because each cell would replace "
+            f"or erase a mark in Canvas: {some(incomplete)}. Import the canvas_NN.csv files instead."
         )
         plan.warnings.append(note)
 
@@ -281,7 +366,7 @@ def _table(columns: Sequence[Column], marks: Sequence[Mapping[Student, float]]) 
 
 def _marks(
     papers: Sequence[tuple[Learner, Paper]],
-    students: Mapping[str, Sequence[tuple[Student, Entry | None]]],
+    students: _Students,
     column: Column,
     factor: float,
     plan: Upload,

@@ -11,15 +11,18 @@ from pathlib import Path
 from labsupport.checks.exercise import Lesson
 from labsupport.grading.intake.instructor import NO_CHANGE
 from labsupport.grading.intake.roster import Roster
-from labsupport.grading.reports import canvas, feedback, moodle, tables
+from labsupport.grading.reports import canvas, feedback, imports, moodle, tables
 from labsupport.grading.reports.stamps import Stamps
-from labsupport.grading.reports.upload import Deliveries
+from labsupport.grading.reports.upload import Deliveries, Upload
 from labsupport.grading.results import Export, Learner, Paper, Results
+
+TERM_FILES = (canvas.COMBINED, canvas.TOTALS, canvas.full_name(canvas.COMBINED), canvas.full_name(canvas.TOTALS))
 
 
 def write(
     results: Results,
     folder: Path,
+    for_canvas: Upload,
     roster: Roster,
     sheets: Mapping[str, moodle.Sheet],
     delivered: Deliveries,
@@ -34,10 +37,11 @@ def write(
         names: The names of all assignments that have ever been exported.
     """
     archives = {f"feedback_{lesson.number}.zip": lesson for lesson in results.lessons}
-    plans = [canvas.upload(results, roster, delivered), moodle.upload(results, roster, sheets, delivered)]
+    plans = [for_canvas, moodle.upload(results, roster, sheets, delivered)]
     for plan in plans:
         for name, rows in plan.tables.items():
-            tables.write_csv(folder / name, rows)
+            if name not in plan.unchanged or tables.read_csv(folder / name) != rows:
+                tables.write_csv(folder / name, rows)
     listed = [export for plan in plans for export in plan.listed]
     for name, lesson in archives.items():
         own = _by_recipient(results, lesson)
@@ -47,7 +51,7 @@ def write(
     # A file from an earlier run could hold a mark that is no longer final.
     earlier = {file for name in names for file in names_for(name)}
     written = {name for plan in plans for name in plan.tables} | {export.name for export in listed}
-    for name in {canvas.COMBINED, canvas.TOTALS, *earlier} - written:
+    for name in {*TERM_FILES, *earlier} - written:
         (folder / name).unlink(missing_ok=True)
     return dataclasses.replace(
         results,
@@ -59,7 +63,8 @@ def write(
 
 def names_for(assignment: str) -> list[str]:
     """Return the name of every file that an export of this assignment can replace or delete."""
-    return [f"canvas_{assignment}.csv", f"moodle_{assignment}.csv", f"feedback_{assignment}.zip"]
+    for_canvas = imports.file_name(assignment)
+    return [for_canvas, canvas.full_name(for_canvas), f"moodle_{assignment}.csv", f"feedback_{assignment}.zip"]
 
 
 def _by_recipient(results: Results, lesson: Lesson) -> Results:

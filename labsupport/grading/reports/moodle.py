@@ -2,7 +2,8 @@
 
 Moodle finds the columns by their headers in the instructor's language, and a learner by the participant number, which
 is different in each assignment. It silently skips a mark above the assignment's maximum, and it stores the feedback
-comment as HTML. If the record has the assignment's own worksheet, that worksheet is filled in.
+comment as HTML. A download shows neither the language, the maximum nor whether a number is a group's, so only the
+assignment's own worksheet is filled in.
 
 An upload replaces the mark and the comment of each row, unless Moodle's have changed since the time that the row
 states. So a table has only the rows that differ from the worksheet, and each keeps the worksheet's time. An empty
@@ -33,7 +34,11 @@ ENGLISH_HEADER = ("Identifier", "Full name", "Grade", "Maximum Grade", "Last mod
 ENGLISH = Worksheet(
     "Participant ", name_column=1, grade_column=2, modified_column=4, feedback_column=5, maximum=None, uses_scale=False
 )
-PASS_WORKSHEET = "Download the assignment's grading worksheet and pass it with --class."
+NO_WORKSHEET = (
+    "No table for Moodle was written for {name}, because that needs the assignment's grading worksheet. Download it, "
+    "and grade the submissions again with it in --class. If your Moodle has no offline grading worksheets, copy the "
+    "marks from grades.csv."
+)
 OUTDATED = (
     "The file for {name} is ready for a first upload. "
     "If you have already uploaded marks since you last passed a fresh worksheet, Moodle will skip the changed rows "
@@ -155,24 +160,23 @@ def upload(results: Results, roster: Roster, sheets: Mapping[str, Sheet], delive
     for lesson in (one for one in results.lessons if one.exercises):
         papers = results.papers(lesson)
         sheet = sheets.get(lesson.name)
-        layout, header = _layout(sheet.roster if sheet else roster)
         name = file_name(lesson)
-        plan.tables[name] = [header]
         if not is_used:
-            if not from_any_lms:
-                # No learner has a Moodle identifier, so Moodle cannot import this table. The instructor can still copy
-                # marks and comments from it by hand.
-                lines = [_line(learner.name, "", header, layout, paper) for learner, paper in papers if paper.is_final]
-                plan.tables[name] = _table(header, lines, layout, 1.0)
+            # No learner has a Moodle identifier, so Moodle cannot import this table. The instructor can still copy
+            # marks and comments from it by hand.
+            final = [] if from_any_lms else [(learner, paper) for learner, paper in papers if paper.is_final]
+            lines = [_line(learner.name, "", ENGLISH_HEADER, ENGLISH, paper) for learner, paper in final]
+            plan.tables[name] = _table(ENGLISH_HEADER, lines, ENGLISH, 1.0)
             continue
+        if not sheet:
+            _ask_for_worksheet(lesson, papers, delivered, plan)
+            continue
+        layout, header = _layout(sheet.roster)
+        plan.tables[name] = [header]
         if problem := _unusable(layout) or _shared_assignment(lesson.name, destinations):
             plan.unresolved.append(f"No marks for {named(lesson.number)} were exported to Moodle: {problem}")
             continue
-        if sheet:
-            lines = _from_worksheet(papers, sheet, delivered, plan)
-        else:
-            layout = dataclasses.replace(layout, maximum=None)
-            lines = _from_file_names(papers, header, layout, plan)
+        lines = _from_worksheet(papers, sheet, delivered, plan)
         factor = plan.factor(lesson, layout.maximum, "Moodle")
         if factor is not None:
             lines = _importable(lines, lesson, plan)
@@ -186,23 +190,23 @@ def upload(results: Results, roster: Roster, sheets: Mapping[str, Sheet], delive
             ]:
                 plan.warnings.append(OUTDATED.format(name=named(lesson.number), learners=some(revised)))
             description = (
-                f"Upload as the grading worksheet of the Moodle assignment, before the feedback. Rows: {rows}."
+                f"Upload as the grading worksheet of the Moodle assignment, before the feedback. Rows: {rows}. Moodle "
+                "skips a row that has changed there since you downloaded the worksheet, also through an upload. So "
+                "pass a fresh worksheet with --class before you upload again."
             )
-            if sheet:
-                description += (
-                    " Moodle skips a row that has changed there since you downloaded the worksheet, also through an "
-                    "upload. So pass a fresh worksheet with --class before you upload again."
-                )
-            else:
-                description += (
-                    " It is right only for the first upload to an assignment with individual submissions and a "
-                    f"maximum of {lesson.points}"
-                    f"{'' if roster.worksheet else ', on a site in English'}. Otherwise: {PASS_WORKSHEET}"
-                )
             # An earlier week's worksheet usually predates its upload, so it does not show what Moodle lacks.
-            reminder = _reminder(lines, name) if sheet and sheet.roster is roster else ""
+            reminder = _reminder(lines, name) if sheet.roster is roster else ""
             plan.listed.append(Export(name, description, reminder))
     return plan
+
+
+def _ask_for_worksheet(
+    lesson: Lesson, papers: Sequence[tuple[Learner, Paper]], delivered: Deliveries, plan: Upload
+) -> None:
+    """Ask for an assignment's worksheet. A site may have none, so this is only a warning unless a mark is new."""
+    states = [delivered.get((one.name, lesson.number), Delivered()) for one, paper in papers if not paper.excused]
+    lines = plan.warnings if all(state.is_repeated for state in states) else plan.unresolved
+    lines.append(NO_WORKSHEET.format(name=named(lesson.number)))
 
 
 def _reminder(lines: Sequence[_Line], table: str) -> str:
@@ -220,8 +224,7 @@ def _layout(roster: Roster) -> tuple[Worksheet, list[str]]:
     If required columns were deleted from an English worksheet, they are restored.
     """
     sheet = roster.worksheet
-    if sheet is None:
-        return ENGLISH, list(ENGLISH_HEADER)
+    assert sheet is not None
     if sheet.prefix == ENGLISH.prefix and sheet.modified_column is None and not sheet.uses_scale:
         return dataclasses.replace(ENGLISH, maximum=sheet.maximum), list(ENGLISH_HEADER)
     return sheet, list(roster.header)
@@ -300,40 +303,6 @@ def _from_worksheet(
         )
     if unlisted:
         plan.warnings.append(f"The worksheet has no row for these marks of {named(lesson)}: {some(unlisted)}.")
-    return lines
-
-
-def _from_file_names(
-    papers: Sequence[tuple[Learner, Paper]], header: Sequence[str], layout: Worksheet, plan: Upload
-) -> list[_Line]:
-    lines = []
-    groups = []
-    unknown = []
-    for learner, paper in papers:
-        lms = _moodle_name(paper)
-        if not paper.is_final:
-            continue
-        if lms and paper.is_stray:
-            unknown.append(learner.name)  # The number in the file's name belongs to another assignment.
-        elif lms is None and any(file.system is System.MOODLE for file in paper.files):
-            groups.append(learner.name)
-        elif lms is None:
-            unknown += [] if any(file.lms for file in paper.files) else [learner.name]
-        elif lms.is_group or learner.is_group:
-            groups.append(learner.name)
-        else:
-            lines.append(_line(learner.name, f"{layout.prefix}{lms.id}", header, layout, paper))
-    lesson = papers[0][1].lesson.number
-    if groups:
-        plan.unresolved.append(
-            f"The marks of these groups for {named(lesson)} were not exported to Moodle, which needs one row per "
-            f"member: {some(groups)}. {PASS_WORKSHEET}"
-        )
-    if unknown:
-        plan.warnings.append(
-            f"moodle_{lesson}.csv has no row for these learners, because their participant numbers are unknown: "
-            f"{some(unknown)}. {PASS_WORKSHEET}"
-        )
     return lines
 
 

@@ -34,11 +34,15 @@ class Delivered(NamedTuple):
 
     Attributes:
         is_revised: Whether another row for Moodle was exported with the same time. Moodle accepts only one of them.
+        is_repeated: Whether the previous export had the same mark.
+        is_replacing: Whether the instructor has just agreed that it replaces a mark which was entered in the LMS.
     """
 
     has_mark: bool = False
     comments: Sequence[Comment] = ()
     is_revised: bool = False
+    is_repeated: bool = False
+    is_replacing: bool = False
 
 
 Deliveries = Mapping[tuple[str, str], Delivered]  # The key is a learner's name and an assignment's.
@@ -52,12 +56,14 @@ class Upload:
         tables: The rows of each file to write, by file name.
         listed: The files that the instructor's overview page lists for upload.
         unresolved: The problems that keep marks from reaching the LMS until the instructor acts.
+        unchanged: The tables that keep their files, because a new date would suggest that there is more to import.
     """
 
     tables: dict[str, list[list[str]]] = dataclasses.field(default_factory=dict)
     listed: list[Export] = dataclasses.field(default_factory=list)
     warnings: list[str] = dataclasses.field(default_factory=list)
     unresolved: list[str] = dataclasses.field(default_factory=list)
+    unchanged: set[str] = dataclasses.field(default_factory=set)
 
     def factor(self, lesson: Assignment, maximum: float | None, system: str) -> float | None:
         """Return the factor that scales a lesson's points to the maximum of its assignment in the LMS.

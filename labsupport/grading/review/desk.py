@@ -26,6 +26,7 @@ from labsupport.grading.intake.names import sort_key
 from labsupport.grading.options import Options
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reports import imports
 from labsupport.grading.results import Learner, Paper, Results
 from labsupport.grading.review import listings
 from labsupport.grading.term import ledger
@@ -101,8 +102,12 @@ class Desk:
             )
         self._load_course()
 
-    def _load(self, export: bool = False) -> None:
-        """Read the whole record. The pool only parses files that the journal lacks; no answer is run."""
+    def _load(self, export: imports.Ask | None = None) -> None:
+        """Read the whole record. The pool only parses files that the journal lacks; no answer is run.
+
+        Args:
+            export: If given, all reports are written, and this answers the questions about earlier imports.
+        """
         is_outdated = self._record_state != _states(self._inputs)
         self._record_state = None
         self.exported = None
@@ -125,7 +130,7 @@ class Desk:
             exported = {*self.term.ledger.names, *self.term.ledger.rules}
             ownership.claim_exports(self.out, self.assignments.keys() - exported)
             self.term.commit()
-            self.exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out)
+            self.exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out, export)
             self.term.recall(self.filed)
             self.term.use_changes(self.term.read_changes())
         self.papers: dict[str, dict[str, Paper]] = {name: {} for name in self.assignments}
@@ -287,9 +292,9 @@ class Desk:
         self.has_unexported = True
         self._load()
 
-    def export(self) -> None:
-        """Enter the marks into the ledger, and write all reports."""
-        self._load(export=True)
+    def export(self, ask: imports.Ask) -> None:
+        """Enter the marks into the ledger, and write all reports. If `ask` raises an exception, neither happens."""
+        self._load(export=ask)
         self.has_unexported = False
 
     def learner(self, name: str) -> Learner:

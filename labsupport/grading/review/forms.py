@@ -7,6 +7,7 @@ no tab overwrites a decision or marks an answer that it has not shown.
 from __future__ import annotations
 
 import collections
+import urllib.parse
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
@@ -36,6 +37,10 @@ class Stale(LearnerError):
             cause="another tab, another assistant or a grading run changed them",
             do="copy any comment that you want to keep, and reload the page",
         )
+
+
+class _Unanswered(Exception):
+    """Stops an export to ask about the tables that its message names, separated by commas."""
 
 
 class Saved(NamedTuple):
@@ -285,8 +290,19 @@ def deadline(desk: Desk, form: Form) -> Saved:
 
 
 def export(desk: Desk, form: Form) -> Saved:
-    """Write the files for the LMS."""
-    desk.export()
+    """Write the files for the LMS, or lead to the question whether the last ones were imported."""
+    # Answers concern the files that they were given for, which another assistant may have replaced since.
+    is_current = form["exported_at"] == str(desk.term.ledger.canvas.exported_at)
+
+    def answers(written: Mapping[str, str]) -> dict[str, bool]:
+        if not is_current or not all(form[f"imported-{name}"] in ("yes", "no") for name in written):
+            raise _Unanswered(",".join(written))
+        return {name: form[f"imported-{name}"] == "yes" for name in written}
+
+    try:
+        desk.export(answers)
+    except _Unanswered as question:
+        return Saved("The files are not written yet.", f"export?{urllib.parse.urlencode({'ask': question})}")
     return Saved("The files are up to date.", "export")
 
 

@@ -15,7 +15,7 @@ from labsupport.grading import records
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.intake.changes_table import Cells
 from labsupport.grading.reasons import Kind, Reader, kind_of, worded
-from labsupport.grading.reports import pages
+from labsupport.grading.reports import imports, pages
 from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Export, Mark
 from labsupport.grading.review import forms, groups, items, listings, prose
@@ -62,6 +62,14 @@ def problem(message: str) -> str:
 def exports(desk: Desk) -> list[Export]:
     """Return the files that can be downloaded. There are none while they lack a decision."""
     return [*desk.exported.exports, Export("grades.csv", "All marks, for a spreadsheet.")] if desk.exported else []
+
+
+def _export(desk: Desk, query: Form) -> str:
+    in_doubt = {}
+    for name, table in desk.term.ledger.canvas.tables.items():
+        if name in query["ask"].split(",") and table.rows and not desk.exported:
+            in_doubt[name] = imports.QUESTION.format(file=imports.file_name(name), written=table.written)
+    return _render("export", desk, files=exports(desk), in_doubt=in_doubt)
 
 
 def _queue(desk: Desk, query: Form) -> str:
@@ -140,7 +148,7 @@ PAGES: dict[str, Callable[[Desk, Form], str]] = {
     "feedback": _feedback,
     "learners": lambda desk, query: _render("learners", desk),
     "decisions": lambda desk, query: _render("decisions", desk),
-    "export": lambda desk, query: _render("export", desk, files=exports(desk)),
+    "export": _export,
 }
 
 

@@ -52,9 +52,18 @@ def _remember(ledger: Ledger, learner: Learner, paper: Paper, comment: Comment) 
 
 
 def of_marks(
-    ledger: Ledger, results: Results, filed: Filed, verdicts: Verdicts, sheets: Mapping[str, moodle.Sheet]
+    ledger: Ledger,
+    previous: Mapping[str, Mapping[str, Row]],
+    results: Results,
+    filed: Filed,
+    verdicts: Verdicts,
+    sheets: Mapping[str, moodle.Sheet],
 ) -> dict[tuple[str, str], Delivered]:
-    """Record the comments on the final marks. Return what the LMS has of each mark, by learner and assignment."""
+    """Record the comments on the final marks. Return what the LMS has of each mark, by learner and assignment.
+
+    Args:
+        previous: The ledger's rows before this run's marks were entered.
+    """
     found = {}
     for assignment, folders in filed.folders:
         by_name = {owner.name: folder for owner, folder in folders.items()}
@@ -74,7 +83,12 @@ def of_marks(
             if is_for_moodle:
                 row = _with_offer(row, sheets.get(assignment.name), learner, paper, delivered)
                 ledger.rows[learner.name][assignment.name] = row
-            found[learner.name, assignment.name] = delivered._replace(is_revised=len(row.offered) > 1)
+            old = previous.get(learner.name, {}).get(assignment.name, Row())
+            found[learner.name, assignment.name] = delivered._replace(
+                is_revised=len(row.offered) > 1,
+                is_repeated=old.exported[-1:] == row.exported[-1:],
+                is_replacing=not set(row.overwritten) <= set(old.overwritten),
+            )
     return found
 
 
@@ -105,7 +119,7 @@ def _verdict_lines(assignment: Assignment, folder: Folder, verdicts: Verdicts) -
 def of_totals(
     ledger: Ledger, results: Results, roster: Roster, accepted: Selection
 ) -> tuple[dict[tuple[str, str], Delivered], list[str]]:
-    """Record the term totals. Return those that Canvas needs no row for, and a warning if some were typed there."""
+    """Record the term totals. Return what Canvas has of each, and a warning if some were typed there."""
     found = {}
     typed = []
     column = canvas.totals_column(roster)
@@ -115,14 +129,17 @@ def of_totals(
         key = learner.id or learner.name
         known = ledger.totals.get(key, ())
         shown = next((number(entry.row.cell(column.position)) for entry in learner.listed), None)
+        delivered = Delivered(is_repeated=known[-1:] == (learner.percent,))
         if shown is not None and accepted.includes(learner.name, ALL) and shown not in known:
             known = (shown, *known)
+            delivered = Delivered(is_replacing=True)
         ledger.totals[key] = known = (*(one for one in known if one != learner.percent), learner.percent)
         if shown is not None and all(abs(shown - one) > ROUNDING for one in known):
             typed.append(learner.name)
-            found[learner.name, canvas.TOTALS] = Delivered(has_mark=True)
+            delivered = Delivered(has_mark=True)
         elif shown == learner.percent:
-            found[learner.name, canvas.TOTALS] = Delivered(has_mark=True)
+            delivered = Delivered(has_mark=True)
+        found[learner.name, canvas.TOTALS] = delivered
     warning = (
         f"These learners keep the term total that was entered in Canvas: {some(typed)}. "
         "To replace it, pass --accept with the learner's name."

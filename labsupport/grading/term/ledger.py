@@ -27,6 +27,7 @@ from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import Kind, Reason, joined
 from labsupport.grading.reports import comments
 from labsupport.grading.reports.comments import Comment
+from labsupport.grading.reports.imports import Imports
 from labsupport.grading.reports.upload import LmsMark
 from labsupport.grading.results import NO_MARK, Change, Hold, HoldReason, Mark, Paper, Results
 from labsupport.grading.term.anonymous import is_anonymous
@@ -98,6 +99,7 @@ class Row:
         is_kept: Whether the instructor has added points to make it equal to a mark that was entered in the LMS.
         other_verdicts: The `verdicts` of each version that did not count, by its work.
         outgrown: The instructor's marks that wait because their answers have come to earn more, by exercise.
+        timeless: See `work_without_time`. It is None in a row from a release that did not record it.
     """
 
     shown: str = NO_MARK
@@ -122,6 +124,14 @@ class Row:
     is_kept: bool = False
     other_verdicts: dict[str, dict[str, float]] = dataclasses.field(default_factory=dict)
     outgrown: dict[str, float] = dataclasses.field(default_factory=dict)
+    timeless: tuple[str, ...] | None = None
+
+    @property
+    def work_without_time(self) -> tuple[str, ...]:
+        """The work that needs no time from Moodle's worksheet, because an earlier release has exported its mark."""
+        if self.timeless is not None:
+            return self.timeless
+        return self.work if self.exported else ()
 
 
 @dataclasses.dataclass
@@ -144,6 +154,7 @@ class Ledger:
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
         misplaced: The submission's ID and the exercise of each answer that `term.misplaced` has sent to the queue.
+        canvas: The rows that went to Canvas.
     """
 
     rows: dict[str, dict[str, Row]] = dataclasses.field(default_factory=dict)
@@ -162,6 +173,7 @@ class Ledger:
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
     has_deliveries: bool = False
     misplaced: tuple[str, ...] = ()
+    canvas: Imports = dataclasses.field(default_factory=Imports)
 
     @classmethod
     def read(cls, out: Path) -> Ledger | None:
@@ -247,6 +259,7 @@ class Ledger:
                     files = [one.hand_in for one in folder.submissions]
                     folder.seen = frozenset([*row.work, *(file.work for file in files if file.id in known)])
                     folder.counted = frozenset(row.counted)
+                    folder.timeless = frozenset(row.work_without_time)
 
     def _follow_keys(self, filed: Filed) -> None:
         """Move the rows of each listed learner to the learner's present name."""
@@ -278,6 +291,8 @@ class Ledger:
         for old in self.rules.keys() - names.values():
             if (new := names.get(self.rules[old]["exercises"])) and new not in self.rules:
                 self.rules[new] = self.rules.pop(old)
+                if old in self.canvas.tables:
+                    self.canvas.tables[new] = self.canvas.tables.pop(old)
                 for rows in self.rows.values():
                     if old in rows:
                         rows[new] = rows.pop(old)
@@ -363,6 +378,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         offered=old.offered,
         is_kept=paper.change.points > 0 and (old.is_kept or (is_shown and bool(old.lms_conflict))),
         other_verdicts=_other_verdicts(paper),
+        timeless=old.work_without_time,
     )
     why = _why(old, new, paper, edits)
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import functools
 import os
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
@@ -20,8 +21,8 @@ from labsupport.grading.journal import FIRST_FORMAT, PLAN, REPORTED, WARNINGS, J
 from labsupport.grading.options import Options, assign
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports import canvas, moodle, summary
-from labsupport.grading.reports.upload import Deliveries, LmsMark, some
+from labsupport.grading.reports import canvas, imports, moodle, summary, tables
+from labsupport.grading.reports.upload import Deliveries, LmsMark, Upload, some
 from labsupport.grading.results import Paper, Results
 from labsupport.grading.term import anonymous, deadlines, deliveries, earlier, extensions, misplaced, submitted
 from labsupport.grading.term.class_lists import ClassLists, name_of
@@ -45,6 +46,7 @@ class Term:
         in_focus: The exercises that ``--learner`` and ``--regrade`` apply to.
         questions: After `read`, the deadlines on which the LMS and term.toml disagree.
         delivered: After `results`, what the LMS already has.
+        for_canvas: After `results`, the tables for Canvas.
     """
 
     def __init__(
@@ -60,6 +62,7 @@ class Term:
         self.in_focus: set[str] = set()
         self.questions: list[deadlines.Question] = []
         self.delivered: Deliveries = {}
+        self.for_canvas = Upload()
         self._warnings: list[str] = []
         self._certain: Mapping[str, str] = {}
         self._tables: dict[str, mark_tables.MarkTable] = {}
@@ -90,6 +93,9 @@ class Term:
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         self.lists = ClassLists(out, class_list, previous if is_same_list else "", [*history, previous])
+        # The list on record says nothing new, even if restoring a backup has given its file a later date.
+        has_arrived = bool(options.roster) or self.lists.name != previous
+        self._list_saved_at = _saved_at(class_list) if has_arrived and self.lists.current.is_canvas else 0.0
         self._begin(self.read_changes())
         names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
@@ -496,8 +502,11 @@ class Term:
         now = datetime.datetime.now().astimezone()
         return Gradebook(verdicts, self.policy, self.changes, now, self.lists.current, self._tables)
 
-    def results(self, filed: Filed, verdicts: Verdicts) -> tuple[Results, dict[str, moodle.Sheet]]:
-        """Compute the marks and enter them into the ledger. Return them, and each assignment's Moodle worksheet."""
+    def results(self, filed: Filed, verdicts: Verdicts, ask: imports.Ask) -> tuple[Results, dict[str, moodle.Sheet]]:
+        """Compute the marks and enter them into the ledger. Return them, and each assignment's Moodle worksheet.
+
+        If `ask` raises an exception, nothing is stored.
+        """
         gradebook = self.gradebook(verdicts)
         found = deadlines.hold_back(anonymous.without_totals(gradebook.results(filed)), self.questions)
         sheets = moodle.worksheets(found, self._worksheets())
@@ -506,10 +515,13 @@ class Term:
             sheets[assignment.name] = sheets[assignment.name]._replace(zone=zone, date_order=self.policy.date_order)
         ledger = self.ledger
         self._report_newcomers(found)
+        previous = {name: dict(rows) for name, rows in ledger.rows.items()}
         found = ledger.enter(found, self._in_lms(found, sheets), self._accepted, gradebook.now)
         deliveries.adopt_earlier_exports(ledger, found, self._out)
         totals, typed_totals = deliveries.of_totals(ledger, found, self.lists.current, self._accepted)
-        self.delivered = deliveries.of_marks(ledger, found, filed, verdicts, sheets) | totals
+        self.delivered = deliveries.of_marks(ledger, previous, found, filed, verdicts, sheets) | totals
+        choose = functools.partial(self._choose_rows, ask=ask)
+        self.for_canvas = canvas.upload(found, self.lists.current, self.delivered, choose)
         decided = [paper for learner in found.learners for paper in learner.papers if any(paper.changes)]
         ids = {file.id for paper in decided for file in paper.submissions}
         ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
@@ -534,6 +546,15 @@ class Term:
             plan=plan if is_validation else (),
         )
         return found, sheets
+
+    def _choose_rows(
+        self, columns: Mapping[str, imports.Marks], ask: imports.Ask
+    ) -> tuple[Mapping[str, imports.Table], Collection[str]]:
+        """Act as a `canvas.Choose`."""
+        record = self.ledger.canvas
+        if record.exported_at is None:
+            record.adopt(columns, exported_at=_saved_at(self._out / tables.JSON_FILE))
+        return record.tables, record.export(columns, self._list_saved_at, ask)
 
     def preview(self, filed: Filed, verdicts: Verdicts, assignments: Collection[str]) -> Results:
         """Return the marks that `results` would give for some assignments, and record nothing.
@@ -596,6 +617,11 @@ class Term:
             self._journal.put(PLAN, plan)
         if self._journal.get(REPORTED, int) != len(self.ledger.history):
             self._journal.put(REPORTED, len(self.ledger.history))
+
+
+def _saved_at(path: Path | None) -> float:
+    """Return when a file was last written, in seconds since the epoch, or 0 if there is none."""
+    return path.stat().st_mtime if path and path.exists() else 0.0
 
 
 def _has_work(one: submitted.Submission) -> bool:

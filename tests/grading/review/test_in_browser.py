@@ -110,6 +110,7 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, " ", then="Gus")
         follow(page, page.get_by_role("link", name="Export"), then="for your LMS")
         enter(page, then="for your LMS")
+        answer_that_nothing_was_imported(page)
         with page.expect_download() as download:
             page.get_by_role("link", name="canvas_00.csv").press("Enter")
         assert download.value.path().read_bytes() == (typed.out / "canvas_00.csv").read_bytes()
@@ -117,10 +118,18 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
     assert json.loads((out / "grades.json").read_bytes())["learners"] == typed.results.as_json()["learners"]
 
 
+def answer_that_nothing_was_imported(page):
+    expect(page.get_by_role("group")).to_contain_text("Have you imported the marks in canvas_00.csv")
+    page.keyboard.press("Enter")
+    expect(page.locator("input:invalid")).to_have_count(2)  # Enter alone chooses neither answer.
+    enter(page, " ", then="for your LMS")
+
+
 def upload(page, out, lms):
     """Continue from an empty queue to the export, import it into the model LMS, and return the marks there."""
     enter(page, then="for your LMS")
     enter(page, then="for your LMS")
+    answer_that_nothing_was_imported(page)
     lms.upload(out)
     return {name: lms.mark(name) for name in lms.learners}
 
