@@ -14,7 +14,7 @@
 7. Mark. `verdicts` and `gradebook` compute the marks from the verdicts, the instructor's decisions and the policy. One
    learner's marks for one assignment are a *paper*.
 8. Compare. `term.ledger` remembers the marks of earlier runs, explains each change, and holds back those that need the
-   instructor's consent. With `term.deliveries`, it knows what the LMS already has.
+   instructor's consent. With `term.deliveries` and `reports.imports`, it knows what the LMS already has.
 9. Report. `reports` writes the tables, the pages and the LMS exports.
 10. Review. `review` serves forms that edit changes.csv. It repeats Mark and Compare for the affected assignment, and
     records marks only with an export.

@@ -12,7 +12,7 @@ from labsupport.lessons import catalogue
 from tests import given
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNTOUCHED, notebook, zipped
-from tests.grading.review.serving import Review
+from tests.grading.review.serving import Review, fields
 from tests.grading.test_ungraded import FILES, without_ids
 from tests.releases.stored import tour_of
 
@@ -55,7 +55,8 @@ def test_a_new_folder_that_receives_only_the_tour_gives_a_point_for_each_solved_
     rng = random.Random(layout)
     work = {"ada": "+++++++", "bo": "+", "cy": "-" + "".join(rng.choices("+-. ", k=5)) + "."}
     run = grade({path: data for name in work for path, data in LAYOUTS[layout](name, work[name]).items()})
-    assert (run.status, run.points) == (0, {name: states.count("+") for name, states in work.items()}), run.printed
+    assert run.points == {name: states.count("+") for name, states in work.items()}, run.printed
+    assert run.status == (layout == "Moodle")  # The command asks for the worksheet.
     assert run.column("T.1") == {"ada": "1", "bo": "1", "cy": "0"}
     assert [(one.name, one.points) for one in run.results.lessons] == [("tour", 7)]
     assert grade().points == run.points
@@ -108,6 +109,7 @@ def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
     assert "SayHello" in review.page("exercise", assignment="tour", exercise="T.2")
     review.decide("ada", {"mark-T.2": "0.5"}, "tour")
     review.post("export")
+    review.post("export", fields(review.page("export", ask="tour")) | {"imported-tour": "no"})
     assert run.canvas("canvas_tour.csv") == {"97": "1.50", "98": "0.00"}
     assert grade().points == {"ada": 1.5, "bo": 0}
 

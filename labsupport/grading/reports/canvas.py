@@ -91,15 +91,20 @@ class Student(NamedTuple):
 
 
 class _Filling(NamedTuple):
-    """A column, the marks that the class list does not show in it, and the description of their file."""
+    """A column, its final marks, and the description of their file."""
 
     column: Column
-    unseen: Mapping[Student, float]
+    final: Mapping[Student, float]
     marks: imports.Marks
     description: str
 
     def rows(self, table: imports.Table) -> dict[Student, float]:
-        return {student: points for student, points in self.unseen.items() if student.key in table.rows}
+        return {student: points for student, points in self.final.items() if student.key in table.rows}
+
+    def all_rows(self, table: imports.Table) -> dict[Student, float]:
+        """Return every mark that Canvas may lack, whatever was imported since the class list."""
+        present = self.marks.shown - {*table.rows, *table.assumed}
+        return {student: points for student, points in self.final.items() if student.key not in present}
 
 
 _Students = Mapping[str, Sequence[tuple[Student, Entry | None]]]
@@ -270,10 +275,11 @@ def _of_totals(results: Results, roster: Roster, students: _Students, delivered:
     final = {}
     states = {}
     for learner in results.learners:
+        state = delivered.get((learner.name, TOTALS), Delivered())
         for student, _ in students[learner.name]:
-            if learner.percent is not None:
+            if learner.percent is not None and not state.is_typed:
                 final[student] = learner.percent
-                states[student] = delivered.get((learner.name, TOTALS), Delivered())
+                states[student] = state
     description = f'Fills the Canvas column "{TOTALS_TITLE}" with the percentages.'
     return _filling(totals_column(roster), final, states, _on_list(students, roster), description)
 
@@ -291,16 +297,15 @@ def _filling(
     listed: set[str],
     description: str,
 ) -> _Filling:
-    unseen = {student: points for student, points in final.items() if not states[student].has_mark}
     marks = imports.Marks(
         column=letters(ASSIGNMENT_ID.sub("", column.title)),
         final={student.key: points for student, points in final.items()},
-        unseen={student.key for student in unseen},
+        shown={student.key for student in final if states[student].has_mark},
         listed=listed,
         repeated={student.key for student in final if states[student].is_repeated},
         replacing={student.key for student in final if states[student].is_replacing},
     )
-    return _Filling(column, unseen, marks, description)
+    return _Filling(column, final, marks, description)
 
 
 def _note(assignment: str, column: Column) -> str:
@@ -321,9 +326,9 @@ def _add_files(file: str, filling: _Filling, table: imports.Table, is_renewed: b
             plan.unchanged.add(file)
             since = f"unchanged since {table.written}. Import it only if you have not done so yet."
             plan.listed.append(Export(file, f"{description} It is {since}", f"{file} is {since}"))
-    if assumed := filling.marks.unseen & set(table.assumed) - table.rows.keys():
+    if assumed := filling.marks.final.keys() & set(table.assumed) - table.rows.keys():
         full = full_name(file)
-        plan.tables[full] = _table([filling.column], [filling.unseen])
+        plan.tables[full] = _table([filling.column], [filling.all_rows(table)])
         advice = (
             f"If you have not imported the earlier {file}, import {full} instead, or run grade with a fresh class "
             f"list. The full table repeats earlier marks ({len(assumed)}), and replaces any that were typed in Canvas."
@@ -340,8 +345,8 @@ def _combine(
     plan.tables[COMBINED] = _table([fillings[name].column for name in marks], list(marks.values()))
     is_left_alone = any(tables[name].rows for name in fillings.keys() - latest.keys())
     if is_left_alone or any(full_name(imports.file_name(name)) in plan.tables for name in fillings):
-        unseen = [one for one in fillings.values() if one.unseen]
-        plan.tables[full_name(COMBINED)] = _table([one.column for one in unseen], [one.unseen for one in unseen])
+        full = {name: rows for name, one in fillings.items() if (rows := one.all_rows(tables[name]))}
+        plan.tables[full_name(COMBINED)] = _table([fillings[name].column for name in full], list(full.values()))
     everybody = {student for rows in marks.values() for student in rows}
     incomplete = sorted(student.name for student in everybody if any(student not in rows for rows in marks.values()))
     if incomplete and is_used:

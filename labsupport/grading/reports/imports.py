@@ -33,21 +33,21 @@ class Marks(NamedTuple):
 
     Attributes:
         column: Identifies the column.
-        unseen: The learners whose final mark the last class list does not show.
+        shown: The learners whose final mark the last class list shows.
         listed: The learners on that list.
         repeated, replacing: See `Delivered.is_repeated` and `Delivered.is_replacing`.
     """
 
     column: str
     final: Mapping[str, float]
-    unseen: Set[str]
+    shown: Set[str]
     listed: Set[str]
     repeated: Set[str]
     replacing: Set[str]
 
     def beyond(self, known: Mapping[str, float]) -> dict[str, float]:
-        """Return the final marks that neither the class list nor `known` has."""
-        return {one: mark for one, mark in self.final.items() if one in self.unseen and known.get(one) != mark}
+        """Return the final marks that differ from `known`."""
+        return {one: mark for one, mark in self.final.items() if known.get(one) != mark}
 
 
 @dataclasses.dataclass
@@ -108,7 +108,8 @@ class Imports:
         """Begin the record. Until now, each export had all the marks that the class list did not show."""
         self.exported_at = exported_at
         for name, marks in columns.items():
-            rows = {one: mark for one, mark in marks.final.items() if one in marks.unseen and one in marks.repeated}
+            repeated = marks.repeated - marks.shown
+            rows = {one: mark for one, mark in marks.final.items() if one in repeated}
             self.tables[name] = Table(marks.column, rows=rows, written_at=exported_at)
 
     def export(self, columns: Mapping[str, Marks], list_saved_at: float, ask: Ask) -> set[str]:
@@ -140,8 +141,9 @@ class Imports:
             self.tables[name] = Table(marks.column)
         table = self.tables[name]
         last_rows = table.rows
-        shown = {one: mark for one, mark in marks.final.items() if one not in marks.unseen}
-        table.forget({*shown, *marks.replacing, *(marks.listed if is_fresh else ())})
-        table.imported |= shown
-        has_lost_a_row = table.rows != last_rows or not table.rows.keys() <= marks.unseen
+        table.forget(marks.replacing | marks.listed if is_fresh else marks.replacing)
+        # A list that is not fresh says nothing about a mark that was exported since.
+        unknown = marks.shown - table.imported.keys() - table.rows.keys()
+        table.imported |= {one: mark for one, mark in marks.final.items() if one in unknown}
+        has_lost_a_row = table.rows != last_rows or not table.rows.keys() <= marks.final.keys()
         return has_lost_a_row or bool(marks.beyond(table.imported | table.rows))

@@ -36,6 +36,7 @@ class Delivered(NamedTuple):
         is_revised: Whether another row for Moodle was exported with the same time. Moodle accepts only one of them.
         is_repeated: Whether the previous export had the same mark.
         is_replacing: Whether the instructor has just agreed that it replaces a mark which was entered in the LMS.
+        is_typed: Whether the LMS has another term total, which was entered there and stays.
     """
 
     has_mark: bool = False
@@ -43,6 +44,7 @@ class Delivered(NamedTuple):
     is_revised: bool = False
     is_repeated: bool = False
     is_replacing: bool = False
+    is_typed: bool = False
 
 
 Deliveries = Mapping[tuple[str, str], Delivered]  # The key is a learner's name and an assignment's.

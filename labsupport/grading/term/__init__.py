@@ -4,7 +4,8 @@
     changes.csv         the instructor's decisions (`intake.instructor`)
     record/downloads/   copies of the submissions (`downloads`)
     record/classes/     copies of the class lists (`class_lists`)
-    record/ledger.json  the last marks, their history, and the work that each decision was made for (`ledger`)
+    record/ledger.json  the last marks, their history, and the work that each decision was made for (`ledger`);
+                        the rows that went to Canvas (`reports.imports`)
     journal.jsonl       the verdicts (`grading.journal`)
     format-N/           the marks that an earlier release computed (`earlier`)
 

@@ -136,7 +136,7 @@ def of_totals(
         ledger.totals[key] = known = (*(one for one in known if one != learner.percent), learner.percent)
         if shown is not None and all(abs(shown - one) > ROUNDING for one in known):
             typed.append(learner.name)
-            delivered = Delivered(has_mark=True)
+            delivered = Delivered(is_typed=True)
         elif shown == learner.percent:
             delivered = Delivered(has_mark=True)
         found[learner.name, canvas.TOTALS] = delivered
