@@ -9,6 +9,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.grading import migration
+from labsupport.grading.reports import imports
 from labsupport.grading.review.desk import Desk
 from tests.grading import downloads
 
@@ -67,7 +68,7 @@ def test_a_later_assignment_does_not_replace_a_file_either(tmp_path):
     with pytest.raises(LearnerError, match="would replace canvas_exam"):
         grade_into(tmp_path)
     with pytest.raises(LearnerError, match="would replace canvas_exam"):
-        Desk(out, downloads.MODULES).export()
+        Desk(out, downloads.MODULES).export(imports.no_answer)
     assert mine.read_text() == "mine"
 
 

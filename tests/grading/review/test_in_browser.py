@@ -125,11 +125,12 @@ def answer_that_nothing_was_imported(page):
     enter(page, " ", then="for your LMS")
 
 
-def upload(page, out, lms):
+def upload(page, out, lms, is_asked):
     """Continue from an empty queue to the export, import it into the model LMS, and return the marks there."""
     enter(page, then="for your LMS")
     enter(page, then="for your LMS")
-    answer_that_nothing_was_imported(page)
+    if is_asked:
+        answer_that_nothing_was_imported(page)
     lms.upload(out)
     return {name: lms.mark(name) for name in lms.learners}
 
@@ -159,7 +160,7 @@ def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp
         expect(page.get_by_label("Comment")).to_have_value("Too long")
         enter(page, then="Answers by mistake")
         expect(page.locator("#unsaved")).to_be_hidden()
-        assert upload(page, out, lms) == {"Ada": 4, "Bo": 4, "Cy": 3.5, "Di": 5}
+        assert upload(page, out, lms, is_asked=True) == {"Ada": 4, "Bo": 4, "Cy": 3.5, "Di": 5}
 
         lms.edit("Di", 4.5)
         second = first | {lms.submit("Ada"): RIGHT, lms.submit("Bo"): notebook(first_answer="WRONG_ANSWER_AGAIN")}
@@ -171,7 +172,7 @@ def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp
         page.keyboard.press("Enter")
         expect(page.get_by_role("alert")).to_contain_text("still needs a decision")
         follow(page, page.get_by_role("button", name="Keep 4.5"), then="No mark needs a decision")
-        assert upload(page, out, lms) == {"Ada": 5, "Bo": 4, "Cy": 3.5, "Di": 4.5}
+        assert upload(page, out, lms, is_asked=False) == {"Ada": 5, "Bo": 4, "Cy": 3.5, "Di": 4.5}
 
     comments = {name: "Nearly" in next((out / "learners").glob(f"{name}_*")).read_text() for name in ("Ada", "Bo")}
     assert comments == {"Ada": False, "Bo": True}
