@@ -22,7 +22,7 @@ from typing import NamedTuple
 from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.grading import collect, migration, ownership, records, review_advice
+from labsupport.grading import collect, migration, outputs, ownership, records, review_advice
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
@@ -154,7 +154,8 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
     """Enter the marks into the ledger, and write the exports, the tables and the pages."""
     with disk_errors_explained("writing the results", out):
         found, sheets = term.results(filed, verdicts, ask)
-        found = dataclasses.replace(found, problems=(*course.problems, *found.problems), weaknesses=course.weaknesses)
+        problems = (*course.problems, *found.problems, *outputs.back_up_changed(out, term.ledger.names))
+        found = dataclasses.replace(found, problems=problems, weaknesses=course.weaknesses)
         stamps = Stamps(out, version=f"{course.fingerprint} {found.seed}")
         found = exports.write(
             found, out, term.for_canvas, term.lists.current, sheets, term.delivered, term.ledger.names, stamps
@@ -163,6 +164,7 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
         register.write(filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, out)
         pages.write(found, out, stamps)
         stamps.save()
+        outputs.remember(out, term.ledger.names)
     term.reported(found)
     return found
 

@@ -8,7 +8,7 @@ import stat
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import migration
+from labsupport.grading import migration, outputs
 from labsupport.grading.reports import imports
 from labsupport.grading.review.desk import Desk
 from tests.grading import downloads
@@ -35,10 +35,10 @@ def test_a_file_with_the_name_of_any_output_survives_repeated_runs(tmp_path):
     written = {str(path.relative_to(out)) for path in out.rglob("*") if path.is_file()}
     # The instructor may write the first three, and the others are the record itself.
     inputs = ("term.toml", "changes.csv", ".gitignore", "journal.jsonl", "record/")
-    outputs = {name for name in written if not name.startswith(inputs)}
-    assert {"grades.csv", "index.html", "canvas_00.csv"} <= outputs
+    replaced = {name for name in written if not name.startswith(inputs)}
+    assert {"grades.csv", "index.html", "canvas_00.csv"} <= replaced
     deleted = {"canvas.csv", "canvas_term.csv", "moodle_00.csv", "feedback_00.zip", "gradescope/settings.json"}
-    for number, name in enumerate(sorted(outputs | deleted)):
+    for number, name in enumerate(sorted(replaced | deleted)):
         folder = tmp_path / str(number)
         mine = write(folder / "out" / name)
         for _ in range(2):
@@ -58,6 +58,34 @@ def test_other_files_stay_and_a_second_run_adds_none(tmp_path):
     assert grade_into(tmp_path).status == 0
     assert sorted(out.rglob("*")) == before
     assert {path.read_text() for path in own} == {"mine"}
+
+
+def test_what_is_edited_or_added_between_runs_is_backed_up_once(tmp_path):
+    out = grade_into(tmp_path).out
+    edited = ("grades.csv", "canvas_00.csv")
+    added = ("canvas.csv", "moodle_00.csv", "learners/notes.html", "gradescope/settings.json")
+    for name in (*edited, *added):
+        write(out / name, f"my {name}")
+    assert "were copied to backups/" in " ".join(grade_into(tmp_path).printed.split())
+    assert grade_into(tmp_path).status == 0
+    [backup] = (out / "backups").iterdir()
+    copies = {str(path.relative_to(backup)): path.read_text() for path in backup.rglob("*.*")}
+    assert copies == {name: f"my {name}" for name in (*edited, *added)}
+
+
+def test_a_file_that_is_saved_after_a_failed_first_run_is_backed_up(tmp_path):
+    with pytest.raises(LearnerError, match="no file or folder"):
+        downloads.run(tmp_path, {})
+    write(tmp_path / "out/grades.csv")
+    out = grade_into(tmp_path).out
+    assert [path.read_text() for path in out.glob("backups/*/*")] == ["mine"]
+
+
+def test_the_outputs_of_an_earlier_release_are_not_backed_up(tmp_path):
+    out = grade_into(tmp_path).out
+    (out / outputs.FILE_NAME).unlink()
+    grade_into(tmp_path)
+    assert not (out / "backups").exists()
 
 
 def test_a_later_assignment_does_not_replace_a_file_either(tmp_path):

@@ -1,0 +1,71 @@
+"""Copy the instructor's work to backups/ before a later run replaces or deletes it as an output.
+
+That work is a table that was edited since the last run, or a file that was saved under an output's name. Pages and
+archives are known only by name, because nobody edits them, and reading a term's worth would slow down every run.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from labsupport.files import write_atomically
+from labsupport.grading import ownership
+from labsupport.grading.reports import exports, pages, tables
+from labsupport.grading.reports.upload import some
+from labsupport.publish import backups, versions
+
+FILE_NAME = "record/outputs.json"
+
+
+def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
+    """Copy the outputs that differ from what `remember` saw. Return a warning that names them, if there are any."""
+    changed = _changed(folder, _present(folder, assignments))
+    warnings = [_back_up(folder, changed)] if changed else []
+    # If this run is interrupted, the next one must not mistake its outputs for the instructor's.
+    write_atomically(folder / FILE_NAME, "", durable=False)
+    return warnings
+
+
+def remember(folder: Path, assignments: Iterable[str]) -> None:
+    """Record the outputs that a run has just written."""
+    write_atomically(folder / FILE_NAME, json.dumps(_present(folder, assignments)), durable=False)
+
+
+def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
+    try:
+        known = dict(json.loads((folder / FILE_NAME).read_bytes()))
+    except FileNotFoundError:
+        # Either an earlier release has written the outputs, and kept no such record, or no run has written any.
+        return [] if (folder / tables.JSON_FILE).exists() else list(present)
+    except (ValueError, TypeError):
+        return []  # The last run was interrupted.
+    return [name for name, digest in present.items() if known.get(name) != digest]
+
+
+def _back_up(folder: Path, names: list[str]) -> str:
+    """Copy files of the results folder, and return the warning that says so."""
+    target = backups.new_directory(folder)
+    for name in names:
+        (folder / target / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(folder / name, folder / target / name)
+    return (
+        f"Every run replaces or deletes its outputs, so these edited or added files were copied to {target} in the "
+        f"results folder: {some(names)}. To change a mark, use the review or changes.csv."
+    )
+
+
+def _present(folder: Path, assignments: Iterable[str]) -> dict[str, str]:
+    """Return each file that a run can replace or delete, by relative path. Only a table has a digest."""
+    names = [name for name in ownership.TERM_OUTPUTS if not name.startswith("record/")]
+    for assignment in assignments:
+        names += exports.names_for(assignment)
+    paths = [folder / name for name in names]
+    paths += [*folder.glob(f"{pages.FOLDER}/*.html"), *folder.glob(f"{tables.GRADESCOPE_FOLDER}/*.json")]
+    return {
+        path.relative_to(folder).as_posix(): versions.digest(path.read_bytes()) if path.suffix == ".csv" else ""
+        for path in sorted(paths)
+        if path.is_file()
+    }
