@@ -11,6 +11,7 @@ import sys
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conflicts, edits, handout, questions, release, selection
+from labsupport.publish.shelf import Shelf
 from labsupport.publish.term import Term
 
 
@@ -25,7 +26,7 @@ def main(arguments: argparse.Namespace) -> int:
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
-        named = release.included(arguments, root).names | selection.listed(release.shelf(root))
+        named = release.included(arguments, root).names | selection.listed(Shelf(release.ROOT, root))
         files = questions.outdated(root, named)
         if files and arguments.check:
             for path in files:

@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from labsupport.lessons.catalogue import BEGIN, END
+from labsupport.publish import pages
 from labsupport.publish.versions import source_of
 
 AS_A_QUESTION = (
@@ -102,7 +103,8 @@ def is_marked(name: str, data: bytes) -> bool:
         with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
             cells = json.loads(text)["cells"]
             text = "\n".join(map(source_of, cells))
-            if any("instructor-only" in cell["metadata"].get("tags", ()) for cell in cells):
+            is_tagged = any("instructor-only" in cell["metadata"].get("tags", ()) for cell in cells)
+            if is_tagged or pages.NOT_FOR_LEARNERS.search(text):
                 return True
     is_source = name.endswith((".ipynb", ".md", ".py"))
     return bool(MARKER.search(text) or (is_source and (to_tests(text) or to_leftovers(text))))

@@ -34,7 +34,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import BEGIN, END, STUB
-from labsupport.publish import conventions, resuming, versions
+from labsupport.publish import conventions, pages, resuming, versions
 from labsupport.questions.question import call_in
 from labsupport.questions.reading import WRITTEN_ANSWER
 
@@ -240,7 +240,7 @@ def learners_source(cell: Mapping[str, Any]) -> str:
         return without_solution(source, cell["id"])
     if _has_solution(cell) and BEGIN not in source:
         return TEXT_STUB  # As in nbgrader, the whole cell is the solution.
-    return without_solution(MARK_SCHEME.sub("", source), cell["id"], TEXT_STUB)
+    return without_solution(pages.NOT_FOR_LEARNERS.sub("", MARK_SCHEME.sub("", source)), cell["id"], TEXT_STUB)
 
 
 def _has_solution(cell: Cell) -> bool:

@@ -53,8 +53,8 @@ TEST_COMMAND = re.compile(r"^python3 -m labsupport test\b.*\n", re.MULTILINE)  #
 WITHHELD_LINK = re.compile(r"\[([^\]]+)\]\((?:\.\./)?(?:solutions/|tests/)[^)]*\)")
 PACKAGE_LINK = re.compile(r"\[([^\]]+)\]\(\.\./(labsupport/[^)]*)\)")  # A working folder lacks the package's files.
 RENEWAL = """\
-> **If you already have this course,** keep working in your own folder. Run this command there, with the path of the
-> zip file that you have just downloaded. It brings the changes, and keeps your answers:
+> **If you already have this course and have downloaded a new zip file,** keep working in your own folder. Run this
+> command there, with the path of that file. It brings the changes, and keeps your answers:
 >
 > `python3 -m labsupport update ~/Downloads/{archive}`
 
@@ -109,7 +109,7 @@ def given_out(
     files = chosen.final(files)
     handout.add(files, plan)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.
-    for lesson in (*catalogue.lessons(), *catalogue.TOUR):
+    for lesson in (*catalogue.lessons(), *catalogue.UNGRADED):
         if file_of(lesson) in files:
             files[f"{UNEDITED}/{lesson.notebook}.json"] = files[file_of(lesson)]
     # Record the digests of the unedited lessons. An unpacked copy of the course has no other way to tell what the
@@ -229,7 +229,7 @@ def write(
     if choice.inherited:
         choice.adopt(needed=selection.Selection(ROOT, withheld).files)
     files = given_out(withheld, plan, kept=previous, included=choice.names)
-    files |= choice.record(shelf, unchanged=[name for name, _ in _digests(files).items() & previous.items()])
+    files |= choice.record(shelf, files, folder)
     if any(name.startswith(OWN_CHECKS) for name in previous) and not catalogue.extra_checks():
         raise LearnerError(
             f"{folder} includes your own lessons, which learners would lose, so the edition was not renewed.",

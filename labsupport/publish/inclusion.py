@@ -6,6 +6,7 @@ out, and a file that has changed must be named again.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import os
@@ -13,7 +14,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from labsupport.publish import conventions, versions
+from labsupport.publish import conventions, conversion, versions
 from labsupport.publish.references import OWN_CHECKS
 from labsupport.publish.shelf import Shelf
 
@@ -45,15 +46,20 @@ class Choice:
         """Treat the inherited files as named, apart from those that the edition has anyway."""
         self.remembered |= dict.fromkeys(self.inherited - self.names - set(needed), "")
 
-    def record(self, shelf: Shelf, unchanged: Collection[str]) -> dict[str, bytes]:
-        """Return the file in which the edition remembers the choice. Learners already have the `unchanged` files.
+    def record(self, shelf: Shelf, files: Mapping[str, bytes], edition: Path) -> dict[str, bytes]:
+        """Return the file in which the `edition` remembers the choice, once it is renewed with these `files`.
 
         Raises:
             LearnerError: A file has changed since it was named.
         """
-        digests = {name: versions.digest(shelf.read(name)) for name in sorted(self.names)}
-        changed = [name for name, digest in self.remembered.items() if digest != digests[name]]
-        if changed := sorted(set(changed) - set(unchanged)):
+        digests = {name: _digest(name, shelf.read(name)) for name in sorted(self.names)}
+        changed = []
+        for name, digest in sorted(self.remembered.items()):
+            handed = edition / name
+            gives_the_same = handed.is_file() and _digest(name, handed.read_bytes()) == _digest(name, files[name])
+            if digest != digests[name] and not gives_the_same:
+                changed.append(name)
+        if changed:
             raise LearnerError(
                 f"These files have changed since you handed them out, {NOT_WRITTEN}: {', '.join(changed)}",
                 cause="something that learners must not get, such as the real exam, may have taken a file's place",
@@ -81,6 +87,14 @@ def choose(words: Sequence[str], edition: Path | None, manifest: Mapping[str, st
             # A check goes out with its lesson, and must stay free to change.
             choice.inherited = {name for name in manifest.keys() & present if not name.startswith(OWN_CHECKS)}
     return choice
+
+
+def _digest(name: str, data: bytes) -> str:
+    """Return a file's digest. Only a notebook's cells count, because its metadata has the course's version."""
+    if name.endswith(".ipynb"):
+        with contextlib.suppress(*conversion.DAMAGED):
+            data = json.dumps(json.loads(data)["cells"], sort_keys=True).encode()
+    return versions.digest(data)
 
 
 def _read(record: Path) -> dict[str, str]:

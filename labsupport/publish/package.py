@@ -58,7 +58,9 @@ def _of_edition(root: Path) -> dict[str, bytes]:
     manifest = edition.read_manifest(root)
     present = [name for name in (*manifest, edition.MANIFEST) if (root / name).is_file()]
     files = _with_unedited_notebooks({name: pages.public(name, (root / name).read_bytes()) for name in present}, root)
-    for name in sorted(manifest.keys() & files.keys() - shipped.listed()):
+    for name in sorted(manifest.keys() & files.keys()):
+        if name in shipped.listed() and not name.startswith("lessons/"):
+            continue
         # Git may have changed the line endings of an edition that was pushed.
         unix = files[name].replace(b"\r\n", b"\n")
         digests = map(versions.digest, (files[name], unix, unix.replace(b"\n", b"\r\n")))

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, references, selection, versions
+from labsupport.publish import conversion, pages, references, selection, versions
 from labsupport.questions import beside, question, reading
 from labsupport.questions.question import Question
 
@@ -68,8 +68,14 @@ def outputs(cells: Sequence[conversion.Cell], folder: Path) -> set[str]:
     return {*references.written(sources), *projects}
 
 
-def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, own: Mapping[str, Path]) -> Files:
-    """Return the files that a notebook uses. `own` has those that the instructor has put into lessons/."""
+def find(
+    solved: reading.Solved,
+    cells: Sequence[conversion.Cell],
+    root: Path,
+    own: Mapping[str, Path],
+    named: Collection[str],
+) -> Files:
+    """Return the files that a notebook uses. The instructor has put `own` into lessons/, and `named` some of them."""
     code = [cell for cell in cells if cell["cell_type"] == "code"]
     text = "\n".join(map(conversion.learners_source, cells))
     answers = "\n".join(cell["source"] for cell in code if "exercise" in conversion.tags_of(cell))
@@ -77,15 +83,44 @@ def find(solved: reading.Solved, cells: Sequence[conversion.Cell], root: Path, o
     visible = "\n".join(map(conversion.learners_source, code))
     private = beside.listed(root / "solutions")
     files = {**private, **own}
-    given = beside.named(visible, files, guessed=own)
+
+    # A computed name or a package brings the files in lessons/ that fit, but none that only withheld code spells out.
+    in_full = beside.named(visible, files).keys() | {name for name in own if beside.spells(visible, name)}
+    withheld = beside.named(f"{answers}\n{graded}", files).keys() - in_full
+    given = beside.named(visible, {name: files[name] for name in files.keys() - withheld}, guessed=own)
+    # Learners need a file that the solution uses if their notebook mentions it, or if the answer computes its name.
     for name, path in beside.named(answers, files, guessed=own).items():
-        if name in own or (path.suffix != ".py" and re.search(rf"(?<![\w/-]){re.escape(name)}(?!\w)", text)):
+        is_data = path.suffix != ".py"
+        is_computed = is_data and name in own and name not in withheld
+        is_mentioned = re.search(rf"(?<![\w/-]){re.escape(name)}(?!\w)", text)
+        if name in named or (is_mentioned and (is_data or name in own)) or is_computed:
             given[name] = path
+
     hidden = {}
     if any(one.has_hidden for one in solved.public.questions):
         reached = beside.named(f"{visible}\n{graded}", {**own, **private, **given}, guessed=files)
         hidden = {name: path for name, path in reached.items() if name not in given}
     return Files(given, hidden, {name: files[name] for name in references.linked(text) if name in files})
+
+
+def require_unedited(found: Files, folder: Path, named: Collection[str]) -> None:
+    """Raise `LearnerError` if learners would get a copy in lessons/ that has been edited since ``release`` made it.
+
+    The edit may be a starter for learners, or an answer from a rehearsal. `folder` has the lesson's record.
+    """
+    lessons = folder.parents[1]
+    going_out = {**found.given, **found.linked}
+    for name, digest in question.released(folder).handed.items():
+        if not digest or name in named or going_out.get(name) != lessons / name:
+            continue
+        source = lessons.with_name("solutions") / name
+        content = (lessons / name).read_bytes()
+        if source.is_file() and versions.digest(content) != digest and content != source.read_bytes():
+            raise LearnerError(
+                f"{lessons / name} is a copy of {source} that has been edited, so nothing was released.",
+                cause="it may now hold your answers",
+                do=f"move it away to get a new copy; if learners should get your edit, name it in {selection.LIST}",
+            )
 
 
 def require_fit(found: Files, root: Path, included: Collection[str] = ()) -> None:
@@ -99,4 +134,4 @@ def require_fit(found: Files, root: Path, included: Collection[str] = ()) -> Non
         raise LearnerError(f"the code's files exceed {MAX_BYTES:,} bytes.", do=f"use a smaller sample of {largest}")
     for path in (*found.given.values(), *found.linked.values()):
         if path.relative_to(root).as_posix() not in included:
-            selection.require_unmarked(path, path.read_bytes())
+            selection.require_unmarked(path, pages.public(str(path), path.read_bytes()))

@@ -59,10 +59,13 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
             cells = conversion.cells_of(solved.text)
             if solved.public.questions:  # A misspelled marker must not bring hidden tests into the stored file.
                 conversion.require_supported(cells)
-            used = question_files.find(solved, cells, root, own) if solved.public.questions else Files({}, {}, {})
+            used = (
+                question_files.find(solved, cells, root, own, initial) if solved.public.questions else Files({}, {}, {})
+            )
             outputs = question_files.outputs(cells, folder) & set().union(*used)
             used = used.without(outputs, initial)
             question_files.require_fit(used, root, included)
+            question_files.require_unedited(used, folder, initial)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)
@@ -99,8 +102,8 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
     if problems:
         raise LearnerError(
             "\n".join(["Nothing was released.", *problems]),
-            do="correct the solution or the tests. If they lack a file, name it in full in a given cell, or move it to "
-            f"lessons/; if the code also writes to it, name it in {selection.LIST}",
+            do="correct the solution or the tests. If they lack a file, name it in full in a given cell, or "
+            f"move it to lessons/ and name it in {selection.LIST}",
         )
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
 

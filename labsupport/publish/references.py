@@ -64,14 +64,14 @@ class Text:
     code: list[str] = dataclasses.field(default_factory=list)
 
     @classmethod
-    def of(cls, name: str, data: bytes, whole: bool = False) -> Text:
-        """Return what an instructor may have written in a file, or else its `whole` text.
+    def of(cls, name: str, data: bytes) -> Text:
+        """Return what an instructor may have written in a file.
 
         The files that the course's own text needs are all listed, so that text is left out. Its other names are those
         of the learner's work, which an instructor who has rehearsed the lesson has too.
         """
         text = cls(name)
-        released = _released().get(name, {}) if name in shipped.listed() and not whole else {}
+        released = _released().get(name, {}) if name in shipped.listed() else {}
         if versions.digest(data) in released or (_is_courses_code(name) and not name.endswith(".py")):
             return text
         if name.endswith(".ipynb"):
@@ -84,6 +84,12 @@ class Text:
         elif name.endswith(PROGRAMS):
             text.code = [data.decode(errors="replace")]
         return text
+
+    @classmethod
+    def of_solved(cls, name: str, data: bytes) -> Text:
+        """Return the code that learners run in a notebook, together with its solutions."""
+        cells = filter(conversion.is_for_learners, _cells(data))
+        return cls(name, code=[cell["source"] for cell in cells if cell["cell_type"] == "code"])
 
     def links(self) -> set[str]:
         """Return the files and the folders that the text links to."""
@@ -99,9 +105,15 @@ class Text:
         return used
 
     def matches(self, candidates: Collection[str]) -> set[str]:
-        """Return those of `candidates` that fit a pattern in the code, or lie in a folder that the text links to."""
+        """Return those of `candidates` that lie in a linked folder, or that the code may mean by a partial name."""
         folders = tuple(f"{link}/" for link in self.links())
         matching = {name for name in candidates if name.startswith(folders)}
+        if not self.code or not self._folders:
+            return matching
+        words = set(re.findall(r"[\w-]+\.\w+", self._statements))
+        matching.update(
+            name for name in candidates if name.startswith("lessons/") and posixpath.basename(name) in words
+        )
         for start, end in beside.PATTERN.findall(self._statements):
             starts = tuple(posixpath.join(folder, start) for folder in self._folders)
             matching.update(name for name in candidates if name.startswith(starts) and name.endswith(end))

@@ -17,8 +17,8 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conventions, conversion, pages, shipped
-from labsupport.publish.references import OWN_CHECKS, Text
-from labsupport.publish.shelf import Shelf, conflict
+from labsupport.publish.references import LESSONS_PACKAGE, OWN_CHECKS, Text
+from labsupport.publish.shelf import DEFINITION, Shelf, conflict
 from labsupport.questions import question
 
 TOP_FILES = (
@@ -58,18 +58,19 @@ class Selection:
     def __init__(self, course: Path, withheld: Collection[str] = (), included: Collection[str] = ()) -> None:
         self.shelf = shelf_of(course)
         self.named = {*listed(self.shelf), *included}
-        self._lessons = [one for one in _own_lessons() if file_of(one) not in withheld]
+        # The checks of the course's own lessons go out even if their notebooks do not.
+        self._lessons = [one for one in catalogue.lessons() if file_of(one) not in withheld or not _is_added(one)]
         self.files = _course_files(course)
         for name in self.shelf.paths.keys() & self.files.keys():
             if self.shelf.read(name) != self.files[name]:
                 raise conflict(self.shelf.paths[name][-1])
-        for name in withheld:
-            self.files.pop(name, None)
-        self._added = self.shelf.paths.keys() - self.files.keys() - self.named
         for lesson in self._lessons:
             self.files |= self._files_of(lesson)
+        for name in withheld:
+            self.files.pop(name, None)
         self.files |= {name: self.shelf.read(name) for name in sorted(self.named)}
-        self._added -= self.files.keys()
+        self._added = self.shelf.paths.keys() - self.files.keys()
+        self._rehearsed = _outputs_of_rehearsal(self.shelf) if self._added else set()
         self.files |= self._reached(self.files, self._added, self.shelf.read)
 
     def final(self, files: Mapping[str, bytes] | None = None) -> dict[str, bytes]:
@@ -86,13 +87,16 @@ class Selection:
         return kept
 
     def _files_of(self, lesson: Lesson) -> dict[str, bytes]:
-        """Return the notebook of an instructor's lesson, its definition, and the files of its questions."""
-        root = self.shelf.roots[-1]
-        checks = f"{OWN_CHECKS}l{lesson.notebook}"
-        names = [f"{checks}/lesson.py", f"{checks}/{question.FILE_NAME}"]
-        names += [f"lessons/{name}" for name in question.released(root / checks).handed]
-        files = {name: pages.public(name, (root / name).read_bytes()) for name in names if (root / name).is_file()}
-        return {file_of(lesson): conversion.generate(catalogue.solved_notebook(lesson)).encode(), **files}
+        """Return what an instructor has added of a lesson: its notebook, its definition and its questions' files."""
+        root = self.shelf.roots[-1 if _is_extra(lesson) else 0]
+        names = [f"{_checks_of(lesson)}/{name}" for name in ("__init__.py", *DEFINITION)]
+        names += [*_handed(lesson), file_of(lesson)]
+        names = [name for name in names if name not in shipped.listed() and (root / name).is_file()]
+        files = {name: pages.public(name, (root / name).read_bytes()) for name in names}
+        solved = root / "solutions" / f"{lesson.notebook}.ipynb"
+        if _is_added(lesson) and solved.is_file():
+            files[file_of(lesson)] = conversion.generate(solved).encode()
+        return files
 
     def _reached(
         self, files: Mapping[str, bytes], candidates: Collection[str], read: Callable[[str], bytes]
@@ -101,10 +105,12 @@ class Selection:
         if not candidates:
             return {}
         # `release` has already chosen the files that the code of a notebook with questions gets.
-        has_questions = {file_of(one) for one in self._lessons if _questions_of(one)}
+        has_questions = {file_of(one) for one in self._lessons if _record_of(one).questions}
         waiting = [Text.of(name, data) for name, data in files.items()]
-        outputs = _outputs(self.shelf, waiting)
-        remaining = set(candidates) - outputs
+        remaining = set(candidates) - self._rehearsed - _outputs(waiting)
+        for lesson in self._lessons:  # A lesson may compute the names of its checks.
+            imports = [f"import {one.checked_by.partition(':')[0]}" for one in lesson.exercises]
+            waiting.append(Text(f"{_checks_of(lesson)}/lesson.py", code=imports))
         reached = {}
         while waiting:
             text = waiting.pop()
@@ -116,7 +122,7 @@ class Selection:
                 reached[name] = read(name)
                 waiting.append(Text.of(name, reached[name]))
         # A module that was reached may write one of the others.
-        outputs = _outputs(self.shelf, [Text.of(name, data) for name, data in reached.items()])
+        outputs = _outputs(Text.of(name, data) for name, data in reached.items())
         if outputs.isdisjoint(reached):
             return dict(sorted(reached.items()))
         return self._reached(files, set(candidates) - outputs, read)
@@ -164,28 +170,28 @@ def require_unmarked(path: Path, data: bytes) -> None:
 def report(shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in {LIST}") -> Iterator[str]:
     """Yield the lines that say which of the instructor's files are among the `files` that go out, and which are not."""
     given = {name for name in files if name in shelf.paths or name.startswith(OWN_CHECKS)}
-    given |= {file_of(one) for one in _own_lessons() if file_of(one) in files}
+    given |= files.keys() & set(map(file_of, catalogue.lessons()))
     for names in by_folder(given - shipped.listed()):
         yield f"included your {names}"
-    waiting = {f"lessons/{name}" for one in _own_lessons() if file_of(one) not in files for name in _handed(one)}
+    waiting = {name for one in catalogue.lessons() if file_of(one) not in files for name in _handed(one)}
     left = shelf.paths.keys() - files.keys() - waiting
     if not left and not shelf.links:
         return
     # Learners may well need these, so each is named.
     texts = [Text.of(name, data) for name, data in files.items()]
     mentioned = set().union(*(text.links() & left | text.uses(left) for text in texts))
-    outputs = mentioned & _outputs(shelf, texts)
+    outputs = mentioned & (_outputs(texts) | _outputs_of_rehearsal(shelf))
     matches = set().union(*(text.matches(left) for text in texts)) - outputs
     for names in by_folder(outputs):
         yield f"left out {names}, which the lessons' code or the learner writes"
     for names in by_folder(matches):
-        yield f"left out {names}, to which only a pattern or a link to a folder refers"
+        yield f"left out {names}, to which only a pattern, a partial name or a link to a folder refers"
     if shelf.links:
         yield f"left out these symbolic links: {_some(shelf.links)}"
     for top in shipped.FOLDERS:
         if rest := [name for name in left - outputs - matches if name.startswith(f"{top}/")]:
             yield f"left out {_some(_outermost(rest, files))}"
-    yield f"if learners should get a file that was left out, link to it from a lesson or a page, or {remedy}"
+    yield f"if learners should get a file that was left out, {remedy}"
 
 
 def by_folder(names: Iterable[str]) -> list[str]:
@@ -224,33 +230,37 @@ def _course_files(course: Path) -> dict[str, bytes]:
     return files
 
 
-def _own_lessons() -> list[Lesson]:
-    checks = catalogue.extra_checks()
-    return [one for one in catalogue.lessons() if checks and catalogue.notebook_folder(one) == checks.parent]
+def _is_added(lesson: Lesson) -> bool:
+    """Return whether a lesson is an instructor's, in a fork or in the folder of ``--extra``."""
+    return file_of(lesson) not in shipped.listed()
+
+
+def _is_extra(lesson: Lesson) -> bool:
+    return not catalogue.is_built_in(lesson.number)
+
+
+def _checks_of(lesson: Lesson) -> str:
+    return f"{OWN_CHECKS if _is_extra(lesson) else LESSONS_PACKAGE}l{lesson.notebook}"
 
 
 def _record_of(lesson: Lesson) -> question.Released:
-    return question.released(catalogue.notebook_folder(lesson) / catalogue.CHECKS_FOLDER / f"l{lesson.notebook}")
+    return question.released(catalogue.notebook_folder(lesson).parent / _checks_of(lesson))
 
 
-def _questions_of(lesson: Lesson) -> bool:
-    return bool(_record_of(lesson).questions)
+def _handed(lesson: Lesson) -> list[str]:
+    """Return the files that ``release`` has chosen for a lesson's questions."""
+    return [f"lessons/{name}" for name in _record_of(lesson).handed]
 
 
-def _handed(lesson: Lesson) -> Collection[str]:
-    return _record_of(lesson).handed.keys()
+def _outputs(texts: Iterable[Text]) -> set[str]:
+    return set().union(*(text.outputs() for text in texts))
 
 
-def _outputs(shelf: Shelf, texts: Iterable[Text]) -> set[str]:
-    """Return the shelf's files that the `texts` or a solution write, or that a learner writes for a project.
-
-    An instructor who has rehearsed a lesson has these files, and they may hold the answers.
-    """
+def _outputs_of_rehearsal(shelf: Shelf) -> set[str]:
+    """Return the files that an instructor has after solving the lessons, and that may hold the answers."""
     outputs = set(filter(COMPILED.search, shelf.paths))
     outputs.update(f"lessons/{one.project_file}" for one in catalogue.lessons() if one.project_file)
-    for text in texts:
-        outputs |= text.outputs()
     for root in shelf.roots:
         for name, path in locations.notebooks_in(root / "solutions").items():
-            outputs |= Text.of(f"lessons/{name}", path.read_bytes(), whole=True).outputs()
+            outputs |= Text.of_solved(f"lessons/{name}", path.read_bytes()).outputs()
     return outputs

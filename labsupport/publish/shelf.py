@@ -17,7 +17,10 @@ from labsupport.publish import conversion, pages, shipped
 # Nothing can bring these files into an edition, and no report lists them.
 NOT_GIVEN_OUT = re.compile(rf"(^|/)(\.(?!devcontainer/)|__pycache__|{INCIDENT_FOLDER}/)|\.py[co]$")
 # These files make a lesson of a folder, so they go out only with the lesson's notebook.
-LESSON_DEFINITION = re.compile(rf"lessons/{catalogue.CHECKS_FOLDER}/l([^/]+)/(?:lesson\.py|questions\.json)")
+DEFINITION = ("lesson.py", "questions.json", "editions.json")
+IN_A_LESSON = re.compile(
+    rf"(?:lessons/{catalogue.CHECKS_FOLDER}|labsupport/lessons)/l(?P<lesson>[^/]+)/(?P<file>[^/]+)"
+)
 
 
 class Shelf:
@@ -70,8 +73,9 @@ class Shelf:
     def _of_lessons(self) -> Collection[str]:
         """Return the notebooks and the definitions of the instructor's lessons, which only ``--lessons`` chooses."""
         names = set()
-        for definition in filter(None, map(LESSON_DEFINITION.fullmatch, self.paths)):
-            names |= {definition[0], f"lessons/{definition[1]}.ipynb"}
+        for found in filter(None, map(IN_A_LESSON.fullmatch, self.paths)):
+            if found["file"] in DEFINITION:
+                names |= {found[0], f"lessons/{found['lesson']}.ipynb"}
         return names
 
     def _walk(self, root: Path) -> Iterator[str]:

@@ -63,7 +63,9 @@ def _quotes(code: str, name: str) -> bool:
     def is_quoted(text: str) -> bool:
         return bool(re.search(rf"""["'](?:\./|\{{\w+\}}/)?{re.escape(text)}/?["']""", code))
 
-    return is_quoted(name) or all(map(is_quoted, filter(None, posixpath.split(name))))
+    # The code may also join the folder and the file's name, or every part of the path.
+    spellings = ([name], filter(None, posixpath.split(name)), name.split("/"))
+    return any(all(map(is_quoted, parts)) for parts in spellings)
 
 
 def encoded(files: Mapping[str, Path]) -> dict[str, str]:

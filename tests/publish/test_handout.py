@@ -16,7 +16,7 @@ from labsupport.grading.assembly.notebooks import Cell
 from labsupport.grading.assembly.written import written_answers
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
-from labsupport.publish import conversion, edition, handout, release, structure, term
+from labsupport.publish import conversion, edition, handout, release, selection, structure, term
 from tests import given
 from tests.publish.editing import cells_of
 from tests.publish.test_navigation import IDS, generated_weeks, term_file
@@ -52,7 +52,12 @@ def command(tmp_path, monkeypatch, capsys):
     """Return a function that runs `release` without touching lessons/ or copying the package."""
     monkeypatch.setattr(release, "outdated", dict)
     monkeypatch.setattr(release, "_apply", lambda *_: None)
-    monkeypatch.setattr(edition, "FOR_LEARNERS", ("README.md",))
+    read = selection._course_files
+
+    def without_package(course):
+        return {name: data for name, data in read(course).items() if not name.startswith("labsupport/")}
+
+    monkeypatch.setattr(selection, "_course_files", without_package)
     monkeypatch.setattr(cli.environment, "enter", lambda _: None)
     monkeypatch.chdir(tmp_path)
     (tmp_path / "term.toml").write_text(TERM)

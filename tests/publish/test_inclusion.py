@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import csv
 import json
 import random
 import re
@@ -11,7 +12,7 @@ import zipfile
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish import edition, inclusion, release, selection, shipped
+from labsupport.publish import conversion, edition, inclusion, release, selection, shipped
 from tests.publish.editing import append, change, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
 from tests.publish.test_selection import MARKED, notebook, write
@@ -125,9 +126,16 @@ def test_an_edition_of_1_9_keeps_its_unchanged_files_as_if_they_were_named(cours
         hand_out()
     write(course, WEEK)
     names, printed = hand_out()
-    assert names == files.keys() and "kept docs/syllabus.md" in printed
+    assert names == files.keys() and "syllabus.md from the previous edition" in printed
     write(course, {"lessons/linked.png": b"3"})  # A file that a lesson needs stays free to change.
     assert hand_out()[0] == files.keys()
+
+
+def test_a_named_notebook_has_not_changed_when_the_course_has_a_new_version(course, hand_out, monkeypatch):  # noqa: F811
+    write(course, {"solutions/extra.ipynb": notebook(text_cell("a", "Reading"))})
+    hand_out("lessons/extra.ipynb")
+    monkeypatch.setitem(conversion.NOTEBOOK_METADATA["labsupport"], "version", "9.0.0")
+    assert hand_out()[0] == {"lessons/extra.ipynb"}
 
 
 def top_folder(archive):
@@ -205,7 +213,8 @@ def test_a_file_that_only_hidden_tests_read_stays_out_and_still_grades(tmp_path,
     labsupport(
         "grade", tmp_path / "week", "--out", tmp_path / "results", "--extra", tmp_path / "ours", "--allow-unsandboxed"
     )
-    assert json.loads((tmp_path / "results/grades.json").read_bytes())["learners"][0]["points"] == 1
+    [row] = csv.DictReader((tmp_path / "results/grades.csv").read_text("utf-8-sig").splitlines())
+    assert float(row["points"]) == 1
 
 
 @pytest.mark.parametrize("seed", range(6))

@@ -16,7 +16,7 @@ from labsupport.environment.lab import FIRST_LESSON
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.notebook import progress, record
-from labsupport.publish import conversion, edition, navigation, structure, term
+from labsupport.publish import conversion, edition, navigation, selection, structure, term
 from labsupport.workspace import contents
 from tests.publish import links
 from tests.workspace.clones import write
@@ -232,8 +232,8 @@ def test_an_instructors_notebook_loses_only_its_links_to_missing_lessons(monkeyp
     code = {"cell_type": "code", "source": f"# {text}", "outputs": [{"text": "1"}]}
     untouched = {"lessons/empty.ipynb": b"", "lessons/list.ipynb": b"[]", "lessons/plain.ipynb": b'{"cells":[]}'}
     own = {"lessons/quiz.ipynb": json.dumps({"cells": [{"cell_type": "markdown", "source": text}, code]}).encode()}
-    read = edition._files_of
-    monkeypatch.setattr(edition, "_files_of", lambda *arguments: read(*arguments) | own | untouched)
+    read = selection._course_files
+    monkeypatch.setattr(selection, "_course_files", lambda course: read(course) | own | untouched)
     files = files_of([])
     assert json.loads(files["lessons/quiz.ipynb"])["cells"] == [
         {"cell_type": "markdown", "source": ["[Lesson 00](00_start_here.ipynb), lesson 03 of the full course"]},
@@ -242,8 +242,7 @@ def test_an_instructors_notebook_loses_only_its_links_to_missing_lessons(monkeyp
     assert {name: files[name] for name in untouched} == untouched
 
 
-def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_path, monkeypatch):
-    monkeypatch.setattr(edition, "FOR_LEARNERS", ["README.md"])
+def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_path):
     course = tmp_path / "course"
 
     def listed():

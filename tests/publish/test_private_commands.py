@@ -113,6 +113,7 @@ def course(tmp_path_factory):
     folders = [*shipped.FOLDERS, "lessons/images", "lessons/idl", "lessons/examples", "docs/terms"]
     for folder in (*folders, "../ours/lessons", "../ours/lessons/lab_checks/l60_quorums"):
         write(course / folder, dict.fromkeys(PRIVATE, b"PLANTED_FILE = 1"))
+    write(course, {"NOTICE_to_assistants.md": b"PLANTED_FILE"})
     draft = new_notebook(cells=[new_markdown_cell("PLANTED_EXAM")])
     write(course, {"solutions/draft.ipynb": nbformat.writes(draft).encode()})
     return course
@@ -137,7 +138,7 @@ def test_an_edition_has_nothing_private(course, tmp_path, options):
     copy = shutil.copytree(course.parent, tmp_path / "copy") / "course"  # `release` replaces the rehearsed notebook.
     printed = labsupport(copy, "release", f"--for-learners {tmp_path / 'out/edition'} {options}")
     names = assert_clean(tmp_path / "out")
-    assert "included your docs/syllabus.md" in printed and "left out docs/Untitled.ipynb" in printed
+    assert "included your " + "docs/syllabus.md" in printed and "left out docs/Untitled.ipynb" in printed
     assert has_all(names, "edition/") == (not options)
     if not options:
         run_adaptation(sys.executable, tmp_path / "out/edition/lessons")
@@ -180,7 +181,9 @@ def test_a_package_has_nothing_private_and_its_adapted_lesson_runs(course, tmp_p
 
 def test_the_list_of_the_courses_files_is_complete():
     names = {name for name in given.files() if name.partition("/")[0] in shipped.FOLDERS}
-    assert names - shipped.listed() == set(), "add them to Git, and run: python3 -m labsupport.publish.shipped"
+    assert names - shipped.listed() == set(), (
+        "if every learner should get these, add them to Git, and run: python3 -m labsupport.publish.shipped"
+    )
 
 
 def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):
@@ -193,6 +196,7 @@ def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_sub
     released = {path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file()}
     write(folder, {"lessons/data/essay.txt": b"PLANTED_ANSWER"})
     change(folder / "lessons" / LESSON, "x-00-1", source="PLANTED_ANSWER = 1")
+    append(folder / "lessons/primer.ipynb", code_cell("mine", "PLANTED_ANSWER = 1"))
     uv("build", "--python", sys.executable, "--out-dir", tmp_path / "dist", cwd=folder)
     names = {
         name.partition(".whl/")[2].replace("labsupport/course_files/", "") for name in assert_clean(tmp_path / "dist")

@@ -16,7 +16,7 @@ import pytest
 
 from labsupport.errors import LabBug, LearnerError, SetupError
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, edition, release
+from labsupport.publish import conversion, edition, inclusion, release
 from tests import given
 
 
@@ -191,7 +191,7 @@ def test_the_learners_bundle_has_the_lessons_and_the_package_but_no_solutions(tm
     ).read_bytes()
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         assert archive.namelist() == [
-            f"course/{name}" for name in (*names, ".gitignore", edition.WORKFLOW, edition.MANIFEST)
+            f"course/{name}" for name in (*names, inclusion.FILE, ".gitignore", edition.WORKFLOW, edition.MANIFEST)
         ]
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import random
 
@@ -127,6 +128,7 @@ def solved_twins(names):
         ("import tools as key", ["tools.py"], ["key.py"]),
         ("from kit import (\n    data,\n)", ["kit/__init__.py", "kit/data.py"], ["kit/key.py"]),
         ('Path("data") / "a.csv"', ["data/a.csv"], ["data/key.csv"]),
+        ('Path("data") / "2026" / "a.csv"', ["data/2026/a.csv"], ["data/2025/a.csv"]),
         ('protoc.main(["protoc", "-Iidl", "ledger.proto"])', ["idl/ledger.proto"], ["idl/key.proto"]),
         ("!python client.py --port 1", ["client.py"], ["python"]),
         ('run([sys.executable, "client.py"])', ["client.py"], ["other/client.py"]),
@@ -155,7 +157,7 @@ def test_references_are_followed_from_file_to_file(course):  # noqa: F811
         "lessons/idl/a.proto": b'import "b.proto";',
         "lessons/idl/b.proto": b"",
     }
-    write(course, chain | {"docs/key.pdf": b"", "lessons/log.txt": b"", "README.md": b"[a](docs/syllabus.md)"})
+    write(course, chain | {"docs/key.pdf": b"", "lessons/log.txt": b"", "README.md": b"<a href='docs/syllabus.md'>"})
     assert added(course) == chain.keys()
 
 
@@ -250,3 +252,25 @@ def test_a_workshop_lacks_what_only_its_missing_pages_link_to(course):  # noqa: 
     assert {"docs/plan.pdf", "lessons/images/our map.png"} < edition.given_out().keys()
     workshop = edition.given_out(withheld=list(map(edition.file_of, catalogue.lessons())))
     assert "lessons/images/our map.png" in workshop and "docs/plan.pdf" not in workshop
+
+
+def test_a_picture_that_only_the_instructor_generates_goes_out(course):  # noqa: F811
+    write(course, {"lessons/plot.png": b"", "lessons/key.pdf": b""})
+    append(course / SOLVED, code_cell("draw", "plt.savefig('plot.png')", "instructor-only"))
+    append(course / SOLVED, text_cell("show", "![](plot.png)\n<!-- not for learners -->\n[Key](key.pdf)"))
+    assert added(course) == {"lessons/plot.png"}
+
+
+def test_a_forks_lesson_goes_out_with_its_checks_once_it_is_released(course, monkeypatch):  # noqa: F811
+    first = catalogue.lessons()[0]
+    exercise = dataclasses.replace(first.exercises[0], checked_by="labsupport.lessons.l21_new.checks.ring:Ring")
+    lesson = dataclasses.replace(first, notebook="21_new", exercises=(exercise,))
+    monkeypatch.setattr(catalogue, "lessons", lambda: (first, lesson))
+    monkeypatch.setattr(catalogue, "is_built_in", lambda number: True)
+    files = ("__init__.py", "lesson.py", "editions.json", "checks/__init__.py", "checks/ring.py")
+    package = {f"labsupport/lessons/l21_new/{name}" for name in files}
+    restored = "labsupport/lessons/l00_start_here/editions.json"
+    write(course, dict.fromkeys([*package, restored, "labsupport/lessons/l21_new/checks/answer.py"], b""))
+    write(course, {"solutions/21_new.ipynb": notebook(), "README.md": b"[New](lessons/21_new.ipynb)"})
+    assert added(course) == {*package, restored, "lessons/21_new.ipynb"}
+    assert added(course, withheld=["lessons/21_new.ipynb", "lessons/00_start_here.ipynb"]) == {restored}

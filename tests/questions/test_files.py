@@ -72,3 +72,31 @@ def test_the_copy_of_a_renamed_file_is_withdrawn_with_a_notice(tmp_path, capsys)
     (tmp_path / "solutions/data.csv").rename(tmp_path / "solutions/exam.csv")
     assert release(tmp_path, [ESSAY], {}) == {}
     assert f"removed {tmp_path / 'lessons/data.csv'}" in capsys.readouterr().out
+
+
+def handed(root):
+    return set(question.released(root / "lessons/lab_checks/l60_quiz").handed)
+
+
+def test_a_pattern_or_a_package_brings_no_file_that_only_hidden_tests_name(tmp_path):
+    public = {"kit/__init__.py", "kit/util.py", "run-1.csv"}
+    files = {f"lessons/{name}": "" for name in (*public, "kit/oracle.py", "run-hidden.csv")}
+    tests = hidden("from kit import oracle\nassert q == open('run-hidden.csv').read()")
+    release(tmp_path, ["from kit import util\nopen(f'run-{1}.csv')", solution("q = ''"), tests], files)
+    assert handed(tmp_path) == public
+
+
+def test_a_file_that_only_the_solution_names_goes_out_once_the_text_mentions_it(tmp_path):
+    cells = [solution("import model\nq = model.Q"), "assert q == 3"]
+    with pytest.raises(LearnerError, match="If they lack a file"):
+        release(tmp_path, cells, {"lessons/model.py": "Q = 3"})
+    release(tmp_path, [text("Use `model.py`."), *cells], {})
+    assert handed(tmp_path) == {"model.py"}
+
+
+def test_an_edited_copy_goes_out_only_if_it_is_named(tmp_path):
+    release(tmp_path, ["import starter", ESSAY], {"solutions/starter.py": "q = None"})
+    with pytest.raises(LearnerError, match="has been edited"):
+        release(tmp_path, ["import starter", ESSAY], {"lessons/starter.py": "q = 3"})
+    with questions.written(questions.outdated(tmp_path, included=["lessons/starter.py"])):
+        assert (tmp_path / "lessons/starter.py").read_text() == "q = 3"

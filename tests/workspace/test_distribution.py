@@ -58,7 +58,7 @@ def test_lessons_that_are_released_later_arrive_in_a_clone_and_in_a_new_zip_file
     commit(course, {})
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         archive.extractall(tmp_path / "unpacked")
-    unpacked = tmp_path / "unpacked" / "course"
+    [unpacked] = tmp_path.glob("unpacked/course-*")
     assert run_update(unpacked, "--from", learner).endswith(":\n  docs/notes.md\n")
     run_update(learner)
     for copy in (learner, unpacked):
@@ -138,6 +138,6 @@ def test_the_container_updates_a_clone_that_git_for_windows_made_on_the_host(tmp
 
 def test_the_edition_leaves_out_the_instructors_own_project_and_copies_of_lessons(monkeypatch, tmp_path):
     monkeypatch.setattr(edition, "ROOT", tmp_path)
-    kept = {LESSON, "lessons/syllabus.ipynb"}
+    kept = {LESSON}
     write(tmp_path, dict.fromkeys([*kept, "lessons/00_start_here-Copy1.ipynb", "lessons/raft.py"], FIRST[LESSON]))
     assert {name for name in edition.given_out() if name.startswith("lessons/")} == kept
