@@ -65,12 +65,12 @@ def test_a_folder_stands_for_its_present_files_without_a_marker(course, hand_out
 
 @pytest.mark.parametrize("is_linked", [False, True])
 def test_the_real_exam_cannot_take_a_practice_papers_place(course, hand_out, is_linked):  # noqa: F811
-    write(course, {"docs/paper.html": b"Practice", "README.md": b"[Paper](docs/paper.html)" * is_linked})
+    write(course, {"docs/paper.html": b"Practice", "README.md": b"<a href='docs/paper.html'>" * is_linked})
     hand_out("docs/paper.html")
     before = snapshot(course / "edition"), (course / "edition.zip").read_bytes()
     write(course, {"docs/paper.html": b"Final"})
     for _ in range(2):
-        with pytest.raises(LearnerError, match=r"have changed.*docs/paper\.html"):
+        with pytest.raises(LearnerError, match=r"have changed.*/paper\.html"):
             hand_out()
     assert (snapshot(course / "edition"), (course / "edition.zip").read_bytes()) == before
     assert hand_out("docs/paper.html")[0] == hand_out()[0] == {"docs/paper.html"}

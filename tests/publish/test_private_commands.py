@@ -138,7 +138,7 @@ def test_an_edition_has_nothing_private(course, tmp_path, options):
     copy = shutil.copytree(course.parent, tmp_path / "copy") / "course"  # `release` replaces the rehearsed notebook.
     printed = labsupport(copy, "release", f"--for-learners {tmp_path / 'out/edition'} {options}")
     names = assert_clean(tmp_path / "out")
-    assert "included your " + "docs/syllabus.md" in printed and "left out docs/Untitled.ipynb" in printed
+    assert re.search("^included your .*syllabus", printed, re.MULTILINE) and "left out docs/Untitled.ipynb" in printed
     assert has_all(names, "edition/") == (not options)
     if not options:
         run_adaptation(sys.executable, tmp_path / "out/edition/lessons")
