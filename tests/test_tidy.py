@@ -414,10 +414,11 @@ def test_an_exercise_has_little_code_in_its_hints_and_a_sentence_for_each_miscon
     plans = exercise._staircase.plans
     texts = [text for plan in plans for text in (plan.passage, plan.question, plan.hint)] if plans else exercise.hints
     assert len(texts) == 3 * max(len(plans), 1) and all(texts)
+    assert len(exercise.hints) == 3 and all(exercise.hints)
     for done in range(len(exercise._staircase.plans) or 1):
         question = exercise._ladder(done).hints[0]
         assert "\n" not in question and all(len(code) <= 60 for code in question.split("`")[1::2]), question
-    assert [text for text in exercise.hints[1:] if "\n" in text or re.search(r"\w\(.*\)", text)] == []
+    assert [text for text in exercise._general_hints[1:] if "\n" in text or re.search(r"\w\(.*\)", text)] == []
     assert all(re.fullmatch(r"[a-z][a-z0-9_]*", name) for name in exercise.misconceptions)
     assert all(text.endswith(".") for text in exercise.misconceptions.values())
 

@@ -38,7 +38,7 @@ def missing_names(hint, lesson):
 def test_the_names_in_hints_exist(lesson):
     for exercise in lesson.exercises:
         staged = [text for plan in exercise._staircase.plans for text in (plan.question, plan.hint)]
-        for hint in (*exercise.hints, *staged):
+        for hint in (*exercise._general_hints, *staged):
             assert missing_names(hint, lesson) <= INTRODUCED.get(exercise.id, set()), f"{exercise.id}: {hint}"
 
 
