@@ -22,7 +22,7 @@ from typing import NamedTuple
 from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.grading import collect, migration, outputs, ownership, records, review_advice
+from labsupport.grading import collect, migration, outputs, records, review_advice
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.execution.orders import Runner, Settings
 from labsupport.grading.execution.pool import Pool
@@ -126,8 +126,6 @@ def grade(
         regraded = term.in_focus if options.regrade else ()
         selected, others = _split(term.gradebook(verdicts).to_judge(filed, once_more, regraded), term.in_focus)
         again = {one.digest for one in selected if one.owner in once_more}
-        assignments = {one.name for one, _ in filed.folders}
-        ownership.claim_exports(out, assignments.difference(term.ledger.names, term.ledger.rules))
         if options.needs_consent and (judge.outstanding(others) or judge.outstanding(selected, again, options.regrade)):
             raise NoConsent(
                 "Nothing was graded, and no submitted code was run, because this machine has no sandbox.",

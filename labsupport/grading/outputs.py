@@ -7,7 +7,6 @@ archives are known only by name, because nobody edits them, and reading a term's
 from __future__ import annotations
 
 import json
-import shutil
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
@@ -38,8 +37,9 @@ def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
     try:
         known = dict(json.loads((folder / FILE_NAME).read_bytes()))
     except FileNotFoundError:
-        # Either an earlier release has written the outputs, and kept no such record, or no run has written any.
-        return [] if (folder / tables.JSON_FILE).exists() else list(present)
+        # An earlier release kept no such record, so any of its tables may have been edited.
+        has_outputs = (folder / tables.JSON_FILE).exists()
+        known = dict.fromkeys(present, "") if has_outputs else {}
     except (ValueError, TypeError):
         return []  # The last run was interrupted.
     return [name for name, digest in present.items() if known.get(name) != digest]
@@ -47,13 +47,10 @@ def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
 
 def _back_up(folder: Path, names: list[str]) -> str:
     """Copy files of the results folder, and return the warning that says so."""
-    target = backups.new_directory(folder)
-    for name in names:
-        (folder / target / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(folder / name, folder / target / name)
+    backups.back_up([folder / name for name in names], folder)
     return (
-        f"Every run replaces or deletes its outputs, so these edited or added files were copied to {target} in the "
-        f"results folder: {some(names)}. To change a mark, use the review or changes.csv."
+        f"Every run replaces or deletes its outputs, so these files, which may be your work, were copied to "
+        f"{backups.FOLDER}/ in the results folder: {some(names)}. To change a mark, use the review or changes.csv."
     )
 
 

@@ -1,4 +1,4 @@
-"""Keep a copy of each file that someone has worked in, before ``release`` replaces or removes it."""
+"""Keep a copy of each file that someone has worked in, before a command replaces or removes it."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ def new_directory(root: Path) -> str:
     return next(name for name in candidates if not (root / name).exists())
 
 
-def back_up(paths: Iterable[Path], root: Path) -> dict[Path, Path]:
+def back_up(paths: Iterable[Path], root: Path, source: Path | None = None) -> dict[Path, Path]:
     """Copy files to a new folder in `root`/backups, and return the path of each one's copy.
+
+    The copies keep the paths that the files have below `source`, which by default is `root`.
 
     Raises:
         SetupError: A copy cannot be written.
@@ -29,13 +31,13 @@ def back_up(paths: Iterable[Path], root: Path) -> dict[Path, Path]:
     folder = root / new_directory(root)
     copies = {}
     for path in paths:
-        copies[path] = folder / path.relative_to(root)
+        copies[path] = folder / path.relative_to(source or root)
         try:
             copies[path].parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(path, copies[path])
         except OSError as error:
             raise SetupError(
-                f"{path} cannot be copied to {folder}, so no lesson was changed: {error.strerror}.",
+                f"{path} cannot be copied to {folder}, so nothing was replaced: {error.strerror}.",
                 do=f"make {root / FOLDER} a writable folder, and run the command again",
             ) from None
     return copies

@@ -9,7 +9,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.grading import migration, outputs
-from labsupport.grading.reports import imports
+from labsupport.grading.reports import exports, imports
 from labsupport.grading.review.desk import Desk
 from tests.grading import downloads
 
@@ -37,8 +37,8 @@ def test_a_file_with_the_name_of_any_output_survives_repeated_runs(tmp_path):
     inputs = ("term.toml", "changes.csv", ".gitignore", "journal.jsonl", "record/")
     replaced = {name for name in written if not name.startswith(inputs)}
     assert {"grades.csv", "index.html", "canvas_00.csv"} <= replaced
-    deleted = {"canvas.csv", "canvas_term.csv", "moodle_00.csv", "feedback_00.zip", "gradescope/settings.json"}
-    for number, name in enumerate(sorted(replaced | deleted)):
+    deleted = {"canvas.csv", "canvas_term.csv", "gradescope/settings.json"}
+    for number, name in enumerate(sorted(replaced.difference(exports.names_for("00")) | deleted)):
         folder = tmp_path / str(number)
         mine = write(folder / "out" / name)
         for _ in range(2):
@@ -81,23 +81,27 @@ def test_a_file_that_is_saved_after_a_failed_first_run_is_backed_up(tmp_path):
     assert [path.read_text() for path in out.glob("backups/*/*")] == ["mine"]
 
 
-def test_the_outputs_of_an_earlier_release_are_not_backed_up(tmp_path):
+def test_only_the_tables_of_an_earlier_release_are_backed_up_and_only_once(tmp_path):
     out = grade_into(tmp_path).out
     (out / outputs.FILE_NAME).unlink()
-    grade_into(tmp_path)
-    assert not (out / "backups").exists()
+    write(out / "grades.csv")
+    for _ in range(2):
+        assert grade_into(tmp_path).status == 0
+    [backup] = (out / "backups").iterdir()
+    assert {path.suffix for path in backup.iterdir()} == {".csv"} and (backup / "grades.csv").read_text() == "mine"
 
 
-def test_a_later_assignment_does_not_replace_a_file_either(tmp_path):
+@pytest.mark.parametrize("in_review", [False, True])
+def test_a_file_with_the_name_of_an_assignments_first_export_is_backed_up(tmp_path, in_review):
+    write(tmp_path / "out/canvas_00.csv")
     out = grade_into(tmp_path).out
-    mine = write(out / "canvas_exam.csv")
+    write(out / "canvas_exam.csv")
+    write(out / "exam.csv", "name,mark\nAnn Doe,7\n")
     with (out / "term.toml").open("a") as policy:
         policy.write('\n[assignments.exam]\npoints = 10\nmarks = "exam.csv"\n')
-    with pytest.raises(LearnerError, match="would replace canvas_exam"):
-        grade_into(tmp_path)
-    with pytest.raises(LearnerError, match="would replace canvas_exam"):
-        Desk(out, downloads.MODULES).export(imports.no_answer)
-    assert mine.read_text() == "mine"
+    Desk(out, downloads.MODULES).export(imports.no_answer) if in_review else grade_into(tmp_path)
+    copies = {path.name: path.read_text() for path in out.glob("backups/*/*")}
+    assert copies == {"canvas_00.csv": "mine", "canvas_exam.csv": "mine"}
 
 
 @pytest.mark.parametrize(("before", "after"), [(0o755, 0o750), (0o2775, 0o2770), (0o700, 0o700), (0o1777, 0o1777)])

@@ -91,7 +91,7 @@ def test_release_makes_no_copy_of_a_notebook_that_is_only_outdated(small_course,
 def test_release_changes_nothing_if_it_cannot_keep_a_copy(small_course, tmp_path):
     small_course.write_text("my work")
     (tmp_path / "backups").write_text("a file in the way")
-    with pytest.raises(SetupError, match="no lesson was changed"):
+    with pytest.raises(SetupError, match="nothing was replaced"):
         release.main(argparse.Namespace(for_learners=None))
     assert small_course.read_text() == "my work"
 

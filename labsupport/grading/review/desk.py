@@ -17,7 +17,7 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import collect, fingerprint, grade, journal, migration, ownership, totals
+from labsupport.grading import collect, fingerprint, grade, journal, migration, totals
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.gradebook import Filed
 from labsupport.grading.intake import instructor
@@ -127,8 +127,6 @@ class Desk:
         self.verdicts = Verdicts(course.pristine, stored, stored.get(journal.SEED, int) or 0, course.fingerprint)
         self._require_verdicts(self.assignments)
         if export:
-            exported = {*self.term.ledger.names, *self.term.ledger.rules}
-            ownership.claim_exports(self.out, self.assignments.keys() - exported)
             self.term.commit()
             self.exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out, export)
             self.term.recall(self.filed)

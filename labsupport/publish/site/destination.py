@@ -129,10 +129,8 @@ def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -
 def _back_up(out: Path, names: list[str], course: Path) -> None:
     if not names:
         return
-    folder = course / backups.new_directory(course) / "site"
-    for name in names:
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(folder / name, (out / name).read_bytes())
+    folder = course / backups.FOLDER
+    backups.back_up([out / name for name in names], course, source=out.parent)
     more = f" and {len(names) - MAX_NAMED_FILES} more" if len(names) > MAX_NAMED_FILES else ""
     print(f"Moved {', '.join(names[:MAX_NAMED_FILES])}{more} from the site to {folder}, in case that is your work.")
 
