@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from labsupport.errors import LearnerError
 from labsupport.grading import grade as grader
 from tests.grading import model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED
@@ -74,6 +75,45 @@ def test_another_sections_list_does_not_bring_back_imported_rows(lms, grade, tmp
     grade(listed=lms.download())
     other = lms.download().split("ann")[0] + "dan,4,dan,,\n"
     assert grade({f"dan_4_900_{FIRST}": RIGHT}, listed=other, imported=never_asked).canvas() == {"4": "5.00"}
+
+
+@pytest.mark.parametrize("was_used", [True, False])
+def test_an_older_list_cannot_hide_the_typed_marks_that_a_later_one_has_shown(was_used, lms, grade, tmp_path):
+    first = (tmp_path / "class.csv").rename(tmp_path / "first.csv")
+    if not was_used:
+        first.write_text(lms.download() + "\n")
+        os.utime(first, (time.time() - 3600,) * 2)
+    lms.upload(tmp_path / "out")
+    lms.edit("bob", 2)
+    lms.edit("cyd", 4)
+    grade(listed=lms.download())
+    with pytest.raises(LearnerError, match="older than your last class list"):
+        grade(None, "--class", str(first))
+    assert grade(lines=BONUS, imported=never_asked).canvas() == ONLY_ANN
+
+
+def test_a_list_that_was_dated_in_the_future_does_not_make_the_next_one_older(lms, grade, tmp_path):
+    os.utime(tmp_path / "class.csv", (time.time() + 3600,) * 2)
+    grade(None, "--class", str(tmp_path / "class.csv"))
+    lms.upload(tmp_path / "out")
+    assert grade(listed=lms.download(), imported=never_asked).canvas() == {}
+
+
+def test_sections_can_take_turns_and_keep_their_rows(lms, grade, tmp_path):
+    first = (tmp_path / "class.csv").rename(tmp_path / "first.csv")
+    grade({f"dan_4_900_{FIRST}": RIGHT}, listed=lms.download().split("ann")[0] + "dan,4,dan,,\n")
+    assert grade(None, "--class", str(first), lines=BONUS).canvas() == EVERYBODY | {"4": "5.00"}
+
+
+@pytest.mark.parametrize("is_assumed", [False, True])
+def test_a_learner_who_has_left_raises_no_question_and_no_reminder(is_assumed, lms, grade, tmp_path):
+    lms.upload(tmp_path / "out")
+    if is_assumed:
+        grade(lines=BONUS, imported=None)
+        lms.upload(tmp_path / "out")
+    without_bob = "".join(line for line in lms.download().splitlines(keepends=True) if not line.startswith("bob"))
+    done = grade(listed=without_bob, imported=never_asked)
+    assert not list(done.out.glob("canvas_*")) and "canvas_00" not in done.printed
 
 
 def test_the_next_week_leaves_the_last_file_alone_but_out_of_the_combined_table(lms, grade):

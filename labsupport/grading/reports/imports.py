@@ -78,7 +78,15 @@ class Table:
         """Drop what is known about these learners, because a class list shows what Canvas really has."""
         self.imported = {one: mark for one, mark in self.imported.items() if one not in learners}
         self.rows = {one: mark for one, mark in self.rows.items() if one not in learners}
-        self.assumed = tuple(one for one in self.assumed if one not in learners)
+
+    def compare_with_fresh_list(self, marks: Marks) -> None:
+        """Replace the record by what the list shows. If it shows the file's marks, the other rows were imported too."""
+        checked = {one for one in marks.listed & self.rows.keys() if marks.final.get(one) == self.rows[one]}
+        if checked and checked <= marks.shown:
+            self.imported |= self.rows
+            self.rows = {}
+        self.forget(marks.listed)
+        self.assumed = ()  # No later list would show a learner who has left the class.
 
     def renew(self, marks: Marks, was_imported: bool | None, now: float) -> None:
         """Replace the rows by the marks that Canvas lacks. `was_imported` is None if the instructor has not said."""
@@ -118,8 +126,7 @@ class Imports:
         Args:
             list_saved_at: When the class list that came with this run was saved, or 0 if none did.
         """
-        # The second comparison keeps a list that is dated in the future from being fresh twice.
-        is_fresh = list_saved_at > (self.exported_at or 0) and list_saved_at != self.list_saved_at
+        is_fresh = self._is_fresh(list_saved_at)
         changed = {name for name, marks in columns.items() if self._catch_up(name, marks, is_fresh)}
         if not changed and not is_fresh:
             return set()
@@ -135,13 +142,23 @@ class Imports:
                 self.tables[name].renew(marks, answers.get(name), now)
         return renewed
 
+    def has_seen_later_list(self, list_saved_at: float, was_replaced: bool) -> bool:
+        """Return whether an export has used a later class list. `was_replaced` if another has followed this one."""
+        return (was_replaced or list_saved_at < self.list_saved_at) and not self._is_fresh(list_saved_at)
+
+    def _is_fresh(self, list_saved_at: float) -> bool:
+        # The second comparison keeps a list that is dated in the future from being fresh twice.
+        return list_saved_at > (self.exported_at or 0) and list_saved_at != self.list_saved_at
+
     def _catch_up(self, name: str, marks: Marks, is_fresh: bool) -> bool:
         """Apply what the class list shows to one table, and return whether its file has to change."""
         if name not in self.tables or self.tables[name].column != marks.column:
             self.tables[name] = Table(marks.column)
         table = self.tables[name]
         last_rows = table.rows
-        table.forget(marks.replacing | marks.listed if is_fresh else marks.replacing)
+        if is_fresh:
+            table.compare_with_fresh_list(marks)
+        table.forget(marks.replacing)
         # A list that is not fresh says nothing about a mark that was exported since.
         unknown = marks.shown - table.imported.keys() - table.rows.keys()
         table.imported |= {one: mark for one, mark in marks.final.items() if one in unknown}
