@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 
 import pytest
@@ -123,7 +124,9 @@ def test_a_grader_that_is_killed_before_any_write_loses_nothing(start, tmp_path)
 
     def outcome(done):
         history = [row[1:] for row in done.rows("history.csv")]
-        return done.rows("grades.csv"), history, len(done.results.changes), sorted(contents(done.out))
+        # A backup's folder is named after the time, and a run that was killed while it copied leaves another.
+        files = {re.sub(r"^backups/[^/]+", "backups", name) for name in contents(done.out)}
+        return done.rows("grades.csv"), history, len(done.results.changes), files
 
     expected = outcome(whole)
     assert len(states) > 10
