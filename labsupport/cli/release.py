@@ -11,6 +11,7 @@ import sys
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conflicts, edits, handout, questions, release, selection
+from labsupport.publish.question_files import Names
 from labsupport.publish.shelf import Shelf
 from labsupport.publish.term import Term
 
@@ -19,15 +20,16 @@ def main(arguments: argparse.Namespace) -> int:
     """Run the ``release`` command."""
     if arguments.solutions and not arguments.for_learners:
         raise LearnerError("--solutions adds solutions to a learners' edition.", do="add --for-learners DIR")
-    if arguments.include and not arguments.for_learners:
+    if arguments.include and not (arguments.for_learners or arguments.extra):
         raise LearnerError("--include adds files to a learners' edition.", do="add --for-learners DIR")
     if arguments.despite_late_work and not arguments.solutions:
         raise LearnerError("--despite-late-work has no effect on its own.", do="name an assignment with --solutions")
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
-        named = release.included(arguments, root).names | selection.listed(Shelf(release.ROOT, root))
-        files = questions.outdated(root, named)
+        choice = release.included(arguments, root)
+        named = choice.names | selection.listed(Shelf(release.ROOT, root))
+        files = questions.outdated(root, Names(ever=named, now=choice.named))
         if files and arguments.check:
             for path in files:
                 command = f"python3 -m labsupport release --extra {root}"

@@ -23,7 +23,7 @@ def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
     """Copy the outputs that differ from what `remember` saw. Return a warning that names them, if there are any."""
     changed = _changed(folder, _present(folder, assignments))
     warnings = [_back_up(folder, changed)] if changed else []
-    # If this run is interrupted, the next one must not mistake its outputs for the instructor's.
+    # If this run is interrupted, the next one must not mistake its new pages for the instructor's.
     write_atomically(folder / FILE_NAME, "", durable=False)
     return warnings
 
@@ -36,12 +36,10 @@ def remember(folder: Path, assignments: Iterable[str]) -> None:
 def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
     try:
         known = dict(json.loads((folder / FILE_NAME).read_bytes()))
-    except FileNotFoundError:
-        # An earlier release kept no such record, so any of its tables may have been edited.
+    except (FileNotFoundError, ValueError, TypeError):
+        # An earlier release or an interrupted run has left no record, so any of its tables may have been edited.
         has_outputs = (folder / tables.JSON_FILE).exists()
         known = dict.fromkeys(present, "") if has_outputs else {}
-    except (ValueError, TypeError):
-        return []  # The last run was interrupted.
     return [name for name, digest in present.items() if known.get(name) != digest]
 
 

@@ -1,7 +1,8 @@
 """Keep the grader from replacing files that it did not write, and other users from reading a new results folder.
 
 The grader replaces or deletes its outputs in every run. So it starts in a folder only if no file there has the name of
-one of them. From then on, `outputs` copies whatever the instructor has edited or saved under such a name.
+an output of the whole term. From then on, `outputs` copies whatever the instructor has edited or saved under such a
+name.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from labsupport.publish import conventions, conversion, versions
+from labsupport.publish import conventions, conversion, selection, versions
 from labsupport.publish.references import OWN_CHECKS
 from labsupport.publish.shelf import Shelf
 
@@ -80,7 +80,7 @@ def choose(words: Sequence[str], edition: Path | None, manifest: Mapping[str, st
         if word != NONE:
             choice.named |= _files_at(word, shelf)
     if edition and NONE not in words:
-        present = shelf.paths.keys() - choice.named
+        present = shelf.paths.keys() - choice.named - selection.listed(shelf)
         earlier = dict.fromkeys(_read(edition / FILE_OF_1_9), "") | _read(edition / FILE)
         choice.remembered = {name: earlier[name] for name in earlier.keys() & present}
         if FILE not in manifest:
@@ -106,7 +106,7 @@ def _read(record: Path) -> dict[str, str]:
 
 def _files_at(word: str, shelf: Shelf) -> set[str]:
     """Return the file that a value of ``--include`` names, or the files that are now in the folder of that name."""
-    name = _name_of(word, shelf)
+    root, name = _located(word, shelf)
     if name in shelf.paths:
         return {name}
     if any(f"{name}/".startswith(f"{link}/") for link in shelf.links):
@@ -115,7 +115,7 @@ def _files_at(word: str, shelf: Shelf) -> set[str]:
             cause="a link may later lead to something private",
             do="replace the link with a copy",
         )
-    inside = [one for one in shelf.paths if one.startswith(f"{name}/")]
+    inside = [one for one in shelf.paths if one.startswith(f"{name}/") and root / one in shelf.paths[one]]
     if not inside:
         raise LearnerError(
             f"--include does not apply to {word}, {NOT_WRITTEN}.",
@@ -126,12 +126,12 @@ def _files_at(word: str, shelf: Shelf) -> set[str]:
     return {one for one in inside if not conventions.is_marked(one, shelf.read(one))}
 
 
-def _name_of(word: str, shelf: Shelf) -> str:
-    """Return the name of a path in the edition. The path may also start at a root, as the names in the report do."""
-    candidates = [Path(os.path.abspath(start / word)) for start in (Path(), *shelf.roots)]
+def _located(word: str, shelf: Shelf) -> tuple[Path, str]:
+    """Return the root of a path, and its name in the edition. The path may start at a root, as in the report."""
+    candidates = [Path(os.path.abspath(start / word)) for start in (Path(), *reversed(shelf.roots))]
     path = next(filter(os.path.lexists, candidates), None) if word else None
     if path is None and word in shelf.paths:
-        return word  # `release` has not generated this notebook yet.
+        return shelf.roots[0], word  # `release` has not generated this notebook yet.
     if path is None:
         raise LearnerError(
             f"--include names {word!r}, which does not exist, {NOT_WRITTEN}.",
@@ -143,10 +143,10 @@ def _name_of(word: str, shelf: Shelf) -> str:
                 continue
             name = path.relative_to(parent).as_posix()
             if name.partition("/")[0] in shelf.folders(root):
-                return name
+                return root, name
             generated = name.replace("solutions/", "lessons/", 1)
             if root / name in shelf.paths.get(generated, ()):
-                return generated
+                return root, generated
     raise LearnerError(
         f"{path} lies outside the folders that learners get, {NOT_WRITTEN}.",
         do=f"copy it into {shelf.roots[-1] / 'lessons'}, and name the copy",

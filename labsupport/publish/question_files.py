@@ -6,6 +6,7 @@ lessons/ lasts only as long as that holds, and never replaces a file that the in
 
 from __future__ import annotations
 
+import base64
 import dataclasses
 import filecmp
 import re
@@ -21,6 +22,13 @@ from labsupport.questions.question import Question
 
 PROJECT_FILE = re.compile(r"""project_file *= *["']([^"']+)""")
 MAX_BYTES = 20_000_000  # Each run of a test cell gets a copy of the files.
+
+
+class Names(NamedTuple):
+    """The files that the instructor has `ever` named for learners, and those of them that this command names `now`."""
+
+    ever: Collection[str] = ()
+    now: Collection[str] = ()
 
 
 class Files(NamedTuple):
@@ -39,9 +47,14 @@ class Files(NamedTuple):
         return Files(*groups)
 
     def attached_to(self, questions: Sequence[Question]) -> list[Question]:
-        files = beside.encoded(self.given)
+        files = encoded(self.given)
         keys = sorted(map(beside.key, self.hidden))
         return [dataclasses.replace(one, files=files, hidden_files=keys) for one in questions]
+
+
+def encoded(files: Mapping[str, Path]) -> dict[str, str]:
+    """Return files as learners get them, in Base64."""
+    return {name: base64.b64encode(pages.public(name, path.read_bytes())).decode() for name, path in files.items()}
 
 
 def copies(root: Path) -> dict[str, str]:
@@ -60,12 +73,14 @@ def copies(root: Path) -> dict[str, str]:
     }
 
 
-def outputs(cells: Sequence[conversion.Cell], folder: Path) -> set[str]:
-    """Return the files that a notebook visibly writes, and the project of the lesson in `folder`."""
-    sources = [cell["source"] for cell in cells if cell["cell_type"] == "code"]
-    module = folder / "lesson.py"
-    projects = PROJECT_FILE.findall(module.read_text("utf-8")) if module.is_file() else ()
-    return {*references.written(sources), *projects}
+def outputs(root: Path) -> set[str]:
+    """Return the files that the notebooks of `root` visibly write, and their lessons' projects."""
+    found = set()
+    for path in root.glob("solutions/*.ipynb"):
+        found |= references.written(references.Text.of_solved(path.name, path.read_bytes()).code)
+    for module in root.glob(f"lessons/{catalogue.CHECKS_FOLDER}/*/lesson.py"):
+        found.update(PROJECT_FILE.findall(module.read_text("utf-8")))
+    return found
 
 
 def find(
@@ -100,26 +115,42 @@ def find(
     if any(one.has_hidden for one in solved.public.questions):
         reached = beside.named(f"{visible}\n{graded}", {**own, **private, **given}, guessed=files)
         hidden = {name: path for name, path in reached.items() if name not in given}
-    return Files(given, hidden, {name: files[name] for name in references.linked(text) if name in files})
+    return Files(given, hidden, _linked(references.Text("notebook", prose=text), files))
 
 
-def require_unedited(found: Files, folder: Path, named: Collection[str]) -> None:
-    """Raise `LearnerError` if learners would get a copy in lessons/ that has been edited since ``release`` made it.
+def _linked(text: references.Text, files: Mapping[str, Path]) -> dict[str, Path]:
+    """Return those of `files` to which a text links, directly or through other pages."""
+    found = {name: files[name] for name in sorted(text.links() & files.keys())}
+    others = {name: path for name, path in files.items() if name not in found}
+    for name, path in list(found.items()):
+        found |= _linked(references.Text.of(name, pages.public(name, path.read_bytes())), others)
+    return found
 
-    The edit may be a starter for learners, or an answer from a rehearsal. `folder` has the lesson's record.
+
+def require_unrehearsed(found: Files, folder: Path, at_risk: Collection[str], named: Names) -> None:
+    """Raise `LearnerError` if learners would get a file from lessons/ that may hold the answers of a rehearsal.
+
+    Only the instructor knows whether such a file is a starter, so it must be named, and named again if it changes.
+
+    Args:
+        folder: The folder with the lesson's record.
+        at_risk: The files in lessons/ that the code writes, or of which solutions/ has another version.
     """
-    lessons = folder.parents[1]
-    going_out = {**found.given, **found.linked}
-    for name, digest in question.released(folder).handed.items():
-        if not digest or name in named or going_out.get(name) != lessons / name:
+    released = {name: data for one in question.released(folder).questions for name, data in one.files.items()}
+    for name, path in {**found.given, **found.linked}.items():
+        if name not in at_risk or f"lessons/{name}" in named.now:
             continue
-        source = lessons.with_name("solutions") / name
-        content = (lessons / name).read_bytes()
-        if source.is_file() and versions.digest(content) != digest and content != source.read_bytes():
+        if f"lessons/{name}" not in named.ever:
             raise LearnerError(
-                f"{lessons / name} is a copy of {source} that has been edited, so nothing was released.",
-                cause="it may now hold your answers",
-                do=f"move it away to get a new copy; if learners should get your edit, name it in {selection.LIST}",
+                f"{path} differs from its namesake in solutions/, so nothing was released.",
+                cause="it may hold your answers from a rehearsal",
+                do=f"move it away to hand out the other one; if learners should get it, name it in {selection.LIST}",
+            )
+        if name in released and released[name] != encoded({name: path})[name]:
+            raise LearnerError(
+                f"{path} has changed since the last release, so nothing was released.",
+                cause="it may hold your answers from a rehearsal",
+                do=f"restore it; if learners should get the new version, add --include lessons/{name}",
             )
 
 
@@ -133,5 +164,7 @@ def require_fit(found: Files, root: Path, included: Collection[str] = ()) -> Non
         largest = max(sizes, key=sizes.__getitem__)
         raise LearnerError(f"the code's files exceed {MAX_BYTES:,} bytes.", do=f"use a smaller sample of {largest}")
     for path in (*found.given.values(), *found.linked.values()):
+        if path.is_symlink():
+            raise LearnerError(f"learners would receive what the link {path} leads to.", do="replace it with a copy")
         if path.relative_to(root).as_posix() not in included:
             selection.require_unmarked(path, pages.public(str(path), path.read_bytes()))

@@ -22,7 +22,7 @@ from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conventions, conversion, question_files, references, selection, versions
-from labsupport.publish.question_files import Files
+from labsupport.publish.question_files import Files, Names
 from labsupport.questions import beside, planning, question, reading
 from labsupport.questions.links import Link
 from labsupport.questions.question import Question
@@ -33,14 +33,15 @@ Result = TypeVar("Result")
 NAME = re.compile(r"[5-9]\d_[\w-]+")
 LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\((?:[\w./%-]+|<[\w./% -]+>)\)")
 SLOW_CELL_S = 1.0  # A given cell is named if it takes this long in every trial.
+NOTHING = Names()
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
-def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | None]:
+def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
     """Try and list the questions of the instructor's folder `root`. Return the bytes of each file that must change.
 
-    A copy that no notebook hands out any longer gets None, and is to be removed. The instructor has named the
-    `included` files, so learners get them even if they have a marker, or if the code writes to them.
+    A copy that no notebook hands out any longer gets None, and is to be removed. Learners get the
+    `named` files even if they have a marker, or if the code writes to them.
 
     Raises:
         LearnerError: A notebook is invalid, a solution fails its tests, or a starter passes them.
@@ -48,8 +49,10 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
     lessons = root / "lessons"
     copies = question_files.copies(root)
     own = {name: path for name, path in beside.listed(lessons).items() if name not in copies}
-    initial = {name: path for name, path in own.items() if f"lessons/{name}" in included}
+    initial = {name: path for name, path in own.items() if f"lessons/{name}" in named.ever}
     private = beside.listed(root / "solutions")
+    written_by_any = question_files.outputs(root)
+    differing = {name for name in own.keys() & private.keys() if own[name].read_bytes() != private[name].read_bytes()}
     files: dict[Path, bytes | None] = {lessons / name: None for name in copies}
     problems = []
     for folder in _lesson_folders(root):
@@ -62,15 +65,15 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
             used = (
                 question_files.find(solved, cells, root, own, initial) if solved.public.questions else Files({}, {}, {})
             )
-            outputs = question_files.outputs(cells, folder) & set().union(*used)
+            outputs = written_by_any & set().union(*used)
             used = used.without(outputs, initial)
-            question_files.require_fit(used, root, included)
-            question_files.require_unedited(used, folder, initial)
+            question_files.require_fit(used, root, named.ever)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)
             outputs |= trial.outputs(used)
             used = used.without(outputs, initial)
+            question_files.require_unrehearsed(used, folder, differing | outputs, named)
             public = solved.public._replace(questions=used.attached_to(solved.public.questions))
             public = public._replace(questions=[trial.planned(one, used) for one in public.questions])
             problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions, used)]
@@ -85,9 +88,6 @@ def outdated(root: Path, included: Collection[str] = ()) -> dict[Path, bytes | N
         for words, names in {
             "learners get": given,
             "only the hidden tests get": used.hidden,
-            "taken from lessons/, although solutions/ has another version": [
-                name for name in given.keys() & private.keys() if private[name].read_bytes() != given[name]
-            ],
             "left out, because your code writes to them": outputs - given.keys(),
         }.items():
             if names:

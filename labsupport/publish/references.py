@@ -131,7 +131,8 @@ class Text:
     def _folders(self) -> list[str]:
         """Return the folders from which the code's names may start."""
         if _is_courses_code(self.name):
-            return []
+            # A fork may have given one of the course's checks a data file.
+            return [posixpath.dirname(self.name)] if self.name.startswith(LESSONS_PACKAGE) else []
         return [posixpath.dirname(self.name), *SEARCH_PATH]
 
     def _spellings(self, name: str) -> list[str]:
@@ -167,7 +168,7 @@ _released = functools.cache(versions.released)
 
 
 def _is_courses_code(name: str) -> bool:
-    """Return whether a file came with the package. Only its imports count, since its other names are of outputs."""
+    """Return whether a file came with the package. Such a file names many outputs, such as grades.csv."""
     return name.startswith("labsupport/") and name in shipped.listed()
 
 

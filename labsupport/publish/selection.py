@@ -59,7 +59,7 @@ class Selection:
         self.shelf = shelf_of(course)
         self.named = {*listed(self.shelf), *included}
         # The checks of the course's own lessons go out even if their notebooks do not.
-        self._lessons = [one for one in catalogue.lessons() if file_of(one) not in withheld or not _is_added(one)]
+        self._lessons = [one for one in catalogue.lessons() if file_of(one) not in withheld or not is_added(one)]
         self.files = _course_files(course)
         for name in self.shelf.paths.keys() & self.files.keys():
             if self.shelf.read(name) != self.files[name]:
@@ -89,12 +89,12 @@ class Selection:
     def _files_of(self, lesson: Lesson) -> dict[str, bytes]:
         """Return what an instructor has added of a lesson: its notebook, its definition and its questions' files."""
         root = self.shelf.roots[-1 if _is_extra(lesson) else 0]
-        names = [f"{_checks_of(lesson)}/{name}" for name in ("__init__.py", *DEFINITION)]
+        names = [f"{checks_of(lesson)}/{name}" for name in ("__init__.py", *DEFINITION)]
         names += [*_handed(lesson), file_of(lesson)]
         names = [name for name in names if name not in shipped.listed() and (root / name).is_file()]
         files = {name: pages.public(name, (root / name).read_bytes()) for name in names}
         solved = root / "solutions" / f"{lesson.notebook}.ipynb"
-        if _is_added(lesson) and solved.is_file():
+        if is_added(lesson) and solved.is_file():
             files[file_of(lesson)] = conversion.generate(solved).encode()
         return files
 
@@ -110,7 +110,7 @@ class Selection:
         remaining = set(candidates) - self._rehearsed - _outputs(waiting)
         for lesson in self._lessons:  # A lesson may compute the names of its checks.
             imports = [f"import {one.checked_by.partition(':')[0]}" for one in lesson.exercises]
-            waiting.append(Text(f"{_checks_of(lesson)}/lesson.py", code=imports))
+            waiting.append(Text(f"{checks_of(lesson)}/lesson.py", code=imports))
         reached = {}
         while waiting:
             text = waiting.pop()
@@ -230,7 +230,7 @@ def _course_files(course: Path) -> dict[str, bytes]:
     return files
 
 
-def _is_added(lesson: Lesson) -> bool:
+def is_added(lesson: Lesson) -> bool:
     """Return whether a lesson is an instructor's, in a fork or in the folder of ``--extra``."""
     return file_of(lesson) not in shipped.listed()
 
@@ -239,12 +239,13 @@ def _is_extra(lesson: Lesson) -> bool:
     return not catalogue.is_built_in(lesson.number)
 
 
-def _checks_of(lesson: Lesson) -> str:
+def checks_of(lesson: Lesson) -> str:
+    """Return the folder of a lesson's checks in an edition."""
     return f"{OWN_CHECKS if _is_extra(lesson) else LESSONS_PACKAGE}l{lesson.notebook}"
 
 
 def _record_of(lesson: Lesson) -> question.Released:
-    return question.released(catalogue.notebook_folder(lesson).parent / _checks_of(lesson))
+    return question.released(catalogue.notebook_folder(lesson).parent / checks_of(lesson))
 
 
 def _handed(lesson: Lesson) -> list[str]:
@@ -259,7 +260,11 @@ def _outputs(texts: Iterable[Text]) -> set[str]:
 def _outputs_of_rehearsal(shelf: Shelf) -> set[str]:
     """Return the files that an instructor has after solving the lessons, and that may hold the answers."""
     outputs = set(filter(COMPILED.search, shelf.paths))
-    outputs.update(f"lessons/{one.project_file}" for one in catalogue.lessons() if one.project_file)
+    for lesson in catalogue.lessons():
+        if lesson.project_file:
+            outputs.add(f"lessons/{lesson.project_file}")
+        if lesson.project_file and not is_added(lesson):  # The course's check names that file, but never holds it.
+            outputs.add(f"{checks_of(lesson)}/{lesson.project_file}")
     for root in shelf.roots:
         for name, path in locations.notebooks_in(root / "solutions").items():
             outputs |= Text.of_solved(f"lessons/{name}", path.read_bytes()).outputs()

@@ -13,6 +13,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.publish import conversion, edition, inclusion, release, selection, shipped
+from labsupport.publish.shelf import Shelf
 from tests.publish.editing import append, change, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
 from tests.publish.test_selection import MARKED, notebook, write
@@ -74,6 +75,19 @@ def test_the_real_exam_cannot_take_a_practice_papers_place(course, hand_out, is_
             hand_out()
     assert (snapshot(course / "edition"), (course / "edition.zip").read_bytes()) == before
     assert hand_out("docs/paper.html")[0] == hand_out()[0] == {"docs/paper.html"}
+
+
+def test_a_remembered_file_is_free_to_change_once_it_is_on_the_list(course, hand_out):  # noqa: F811
+    write(course, {"docs/plan.pdf": b"1"})
+    hand_out("docs/plan.pdf")
+    write(course, {"docs/plan.pdf": b"2", selection.LIST: b"docs/plan.pdf"})
+    assert hand_out()[0] == {"docs/plan.pdf"}
+
+
+def test_a_folder_does_not_name_the_files_of_its_namesake_in_the_course(course):  # noqa: F811
+    write(course, {"lessons/data/marks.csv": b"", "ours/lessons/data/a.csv": b""})
+    choice = inclusion.choose([str(course / "ours/lessons/data")], None, {}, Shelf(course, course / "ours"))
+    assert choice.names == {"lessons/data/a.csv"}
 
 
 def test_a_remembered_file_that_has_become_a_link_is_withdrawn(course, hand_out):  # noqa: F811

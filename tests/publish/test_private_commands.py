@@ -181,9 +181,11 @@ def test_a_package_has_nothing_private_and_its_adapted_lesson_runs(course, tmp_p
 
 def test_the_list_of_the_courses_files_is_complete():
     names = {name for name in given.files() if name.partition("/")[0] in shipped.FOLDERS}
-    assert names - shipped.listed() == set(), (
-        "if every learner should get these, add them to Git, and run: python3 -m labsupport.publish.shipped"
+    names -= shipped.listed() | selection.Selection(given.ROOT).files.keys()
+    advice = (
+        "a contributor runs `python3 -m labsupport.publish.shipped`, and a fork names its files in for-learners.txt"
     )
+    assert names == set(), advice
 
 
 def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):

@@ -56,7 +56,7 @@ def test_no_name_in_the_courses_own_text_brings_a_file(whole_course):
     """An instructor who rehearses the lessons has files with the very names that their code and their pages use."""
     names = {"raft.py", "worker.py", "greeter_pb2.py", "settings.py", "weather.proto", "grades.csv", "term.toml"}
     names |= {"class.csv", "report.html", "shop.sqlite", "test_ring.py", "Untitled.ipynb", "redis.py", "notes.md"}
-    folders = {name.rpartition("/")[0] for name in shipped.listed() if not name.startswith("labsupport/lessons/")}
+    folders = {name.rpartition("/")[0] for name in shipped.listed()}
     planted = {f"{folder}/{name}" for folder in folders for name in names} - shipped.listed()
     try:
         write(whole_course, dict.fromkeys(planted, b"SECRET = 1"))
@@ -165,7 +165,9 @@ def test_a_forks_module_goes_out_if_the_package_imports_it(course):  # noqa: F81
     ours = {"labsupport/services/web.py": b"open('pages.json')", "labsupport/services/pages.json": b""}
     write(course, ours | {"labsupport/services/scratch.py": b"", "labsupport/services/grades.csv": b""})
     write(course, {"labsupport/services/nats.py": b"from labsupport.services import web\nopen('grades.csv')"})
-    assert added(course) == ours.keys()
+    write(course, {"labsupport/lessons/l04_nats/lesson.py": b"Path(__file__).with_name('cases.json')"})
+    write(course, {"labsupport/lessons/l04_nats/cases.json": b""})
+    assert added(course) == {*ours, "labsupport/lessons/l04_nats/cases.json"}
 
 
 @pytest.mark.parametrize(

@@ -6,19 +6,20 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.publish import questions
+from labsupport.publish.question_files import Names
 from labsupport.questions import beside, question
 from tests.questions.authoring import NAME, hidden, save, solution, text
 
 ESSAY = text(solution("Ours"), "points-1")
 
 
-def release(root, cells, files):
+def release(root, cells, files, named=(), again=()):
     """Write `files` and release a notebook. Return the text of each file that learners get."""
     save(root / "solutions" / NAME, cells)
     for name, content in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(content)
-    with questions.written(questions.outdated(root)):
+    with questions.written(questions.outdated(root, Names(named, again))):
         given = {name: path.read_text() for name, path in beside.listed(root / "lessons").items()}
     stored = question.released(root / "lessons/lab_checks/l60_quiz").questions[0].files
     assert {name: base64.b64decode(data).decode() for name, data in stored.items()}.items() <= given.items()
@@ -50,7 +51,7 @@ def test_a_copy_follows_its_source_and_is_withdrawn_once_only_hidden_tests_use_i
 
 def test_the_instructors_version_for_learners_is_neither_replaced_nor_removed(tmp_path):
     files = {"solutions/node.py": "solved = 1", "lessons/node.py": "starter = 1"}
-    assert release(tmp_path, ["import node", ESSAY], files) == {"node.py": "starter = 1"}
+    assert release(tmp_path, ["import node", ESSAY], files, named=["lessons/node.py"]) == {"node.py": "starter = 1"}
     assert release(tmp_path, [ESSAY], {}) == {"node.py": "starter = 1"}
 
 
@@ -96,7 +97,35 @@ def test_a_file_that_only_the_solution_names_goes_out_once_the_text_mentions_it(
 
 def test_an_edited_copy_goes_out_only_if_it_is_named(tmp_path):
     release(tmp_path, ["import starter", ESSAY], {"solutions/starter.py": "q = None"})
-    with pytest.raises(LearnerError, match="has been edited"):
+    with pytest.raises(LearnerError, match="differs from its namesake"):
         release(tmp_path, ["import starter", ESSAY], {"lessons/starter.py": "q = 3"})
-    with questions.written(questions.outdated(tmp_path, included=["lessons/starter.py"])):
-        assert (tmp_path / "lessons/starter.py").read_text() == "q = 3"
+    named = ["lessons/starter.py"]
+    assert release(tmp_path, ["import starter", ESSAY], {}, named, again=named) == {"starter.py": "q = 3"}
+
+
+def test_an_initial_version_that_a_rehearsal_has_overwritten_must_be_named_again(tmp_path):
+    cells = ["open('state.txt', 'a')", ESSAY]
+    named = ["lessons/state.txt"]
+    for _ in range(2):
+        assert release(tmp_path, cells, {"lessons/state.txt": "1"}, named) and handed(tmp_path) == {"state.txt"}
+    with pytest.raises(LearnerError, match="has changed since the last release"):
+        release(tmp_path, cells, {"lessons/state.txt": "2"}, named)
+    release(tmp_path, cells, {}, named, again=named)
+    assert release(tmp_path, cells, {}, named) == {"state.txt": "2"}
+
+
+def test_an_answer_that_another_notebook_writes_stays_out(tmp_path):
+    save(tmp_path / "solutions/61_ring.ipynb", ["%%writefile ring.py\n" + solution("SIZE = 3"), ESSAY])
+    release(tmp_path, ["import ring", ESSAY], {"lessons/ring.py": "SIZE = 3"})
+    assert handed(tmp_path) == set()
+
+
+def test_a_page_brings_its_pictures_and_loses_its_passage_for_instructors(tmp_path):
+    page = "![](a.png) [](notes.md)\n<!-- not for learners -->\nSECRET ![](key.png)"
+    save(tmp_path / "solutions" / NAME, [text("[Notes](notes.md)"), "open('notes.md')", ESSAY])
+    for name, content in {"notes.md": page, "a.png": "", "key.png": ""}.items():
+        (tmp_path / "solutions" / name).write_text(content)
+    with questions.written(questions.outdated(tmp_path)):
+        [essay] = question.released(tmp_path / "lessons/lab_checks/l60_quiz").questions
+    assert handed(tmp_path) == {"notes.md", "a.png"}
+    assert b"SECRET" not in base64.b64decode(essay.files["notes.md"])

@@ -68,7 +68,7 @@ def replace(out: Path, built: Path, course: Path) -> None:
         _require_free(out, new, earlier)
         present = {name: _digest(out / name) for name in earlier}
         edited = [name for name, digest in present.items() if digest not in (*earlier[name], new.get(name))]
-        _back_up(out, edited, course)
+        _back_up(out, sorted(edited, key=new.__contains__), course)  # Those that no build writes are named first.
         # List both sites for now, so that the next build can clean up if this one is interrupted.
         both = {name: [side[name] for side in (present, new) if name in side] for name in present | new}
         _write_manifest(out, both)
@@ -129,8 +129,8 @@ def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -
 def _back_up(out: Path, names: list[str], course: Path) -> None:
     if not names:
         return
-    folder = course / backups.FOLDER
-    backups.back_up([out / name for name in names], course, source=out.parent)
+    copies = backups.back_up([out / name for name in names], course, source=out.parent)
+    folder = copies[out / names[0]].parents[names[0].count("/")]
     more = f" and {len(names) - MAX_NAMED_FILES} more" if len(names) > MAX_NAMED_FILES else ""
     print(f"Moved {', '.join(names[:MAX_NAMED_FILES])}{more} from the site to {folder}, in case that is your work.")
 
