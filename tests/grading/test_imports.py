@@ -87,9 +87,19 @@ def test_an_older_list_cannot_hide_the_typed_marks_that_a_later_one_has_shown(wa
     lms.edit("bob", 2)
     lms.edit("cyd", 4)
     grade(listed=lms.download())
-    with pytest.raises(LearnerError, match="older than your last class list"):
+    with pytest.raises(LearnerError, match="older than another list"):
         grade(None, "--class", str(first))
     assert grade(lines=BONUS, imported=never_asked).canvas() == ONLY_ANN
+
+
+def test_an_older_list_is_also_refused_after_another_sections(lms, grade, tmp_path):
+    first = (tmp_path / "class.csv").rename(tmp_path / "first.csv")
+    lms.upload(tmp_path / "out")
+    lms.edit("bob", 2)
+    grade(listed=lms.download())
+    grade({f"dan_4_900_{FIRST}": RIGHT}, listed=lms.download().split("ann")[0] + "dan,4,dan,,\n")
+    with pytest.raises(LearnerError, match="older than another list"):
+        grade(None, "--class", str(first))
 
 
 def test_a_list_that_was_dated_in_the_future_does_not_make_the_next_one_older(lms, grade, tmp_path):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import shutil
 
 import pytest
@@ -124,8 +123,8 @@ def test_a_grader_that_is_killed_before_any_write_loses_nothing(start, tmp_path)
 
     def outcome(done):
         history = [row[1:] for row in done.rows("history.csv")]
-        # A backup's folder is named after the time, and a run that was killed while it copied leaves another.
-        files = {re.sub(r"^backups/[^/]+", "backups", name) for name in contents(done.out)}
+        # After a kill, the grader cannot tell whether its tables were edited, so it copies them.
+        files = {name for name in contents(done.out) if not name.startswith("backups/")}
         return done.rows("grades.csv"), history, len(done.results.changes), files
 
     expected = outcome(whole)

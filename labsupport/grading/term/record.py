@@ -97,19 +97,23 @@ class Term:
         has_arrived = bool(options.roster) or self.lists.name != previous
         self._list_saved_at = _saved_at(class_list) if has_arrived and self.lists.current.is_canvas else 0.0
         if options.roster and self._list_saved_at and self.lists.name != previous:
-            self._refuse_older_list(options.roster, self.lists[previous])
+            self._refuse_older_list(options.roster, previous)
         self._begin(self.read_changes())
         names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
 
-    def _refuse_older_list(self, path: Path, latest: Roster) -> None:
+    def _refuse_older_list(self, path: Path, previous: str) -> None:
         """Raise `LearnerError` if a Canvas list would hide the typed marks that a later list has shown."""
-        has_same_learners = latest.is_canvas and any(map(latest.counterpart, self.lists.current.entries))
-        was_replaced = self.lists.name in self.ledger.class_lists
+        earlier = list(self.ledger.class_lists)
+        was_replaced = self.lists.name in earlier
+        # Another section's list may have come between this one and its successor.
+        successors = earlier[earlier.index(self.lists.name) + 1 :] if was_replaced else []
+        later = [self.lists[name] for name in (*successors, previous) if self.lists[name].is_canvas]
+        has_same_learners = any(one.counterpart(entry) for one in later for entry in self.lists.current.entries)
         if has_same_learners and self.ledger.canvas.has_seen_later_list(self._list_saved_at, was_replaced):
             raise LearnerError(
-                f"{path} is older than your last class list, so an import could replace marks typed in Canvas since.",
-                do="leave out --class to use the last list, or download a fresh one",
+                f"{path} is older than another list of these learners, so an import could replace marks typed in Canvas since.",
+                do="pass their latest list, or download a fresh one",
             )
 
     def _begin(self, changes: instructor.Adjustments) -> None:
