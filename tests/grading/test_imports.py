@@ -102,6 +102,12 @@ def test_an_older_list_is_also_refused_after_another_sections(lms, grade, tmp_pa
         grade(None, "--class", str(first))
 
 
+def test_another_sections_fresh_list_does_not_end_the_reminder(lms, grade):
+    grade(lines=BONUS, imported=None)
+    other = lms.download().split("ann")[0] + "dan,4,dan,,\n"
+    assert "canvas_00.full.csv" in grade(listed=other, imported=None).printed
+
+
 def test_a_list_that_was_dated_in_the_future_does_not_make_the_next_one_older(lms, grade, tmp_path):
     os.utime(tmp_path / "class.csv", (time.time() + 3600,) * 2)
     grade(None, "--class", str(tmp_path / "class.csv"))

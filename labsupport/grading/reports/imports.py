@@ -86,7 +86,10 @@ class Table:
             self.imported |= self.rows
             self.rows = {}
         self.forget(marks.listed)
-        self.assumed = ()  # No later list would show a learner who has left the class.
+        # The list omits other sections, and learners who have left. It vouches for them only if it confirms the import.
+        doubtful = marks.listed & set(self.assumed)
+        is_confirmed = doubtful and doubtful <= marks.shown
+        self.assumed = () if is_confirmed else tuple(one for one in self.assumed if one not in marks.listed)
 
     def renew(self, marks: Marks, was_imported: bool | None, now: float) -> None:
         """Replace the rows by the marks that Canvas lacks. `was_imported` is None if the instructor has not said."""

@@ -112,7 +112,8 @@ class Term:
         has_same_learners = any(one.counterpart(entry) for one in later for entry in self.lists.current.entries)
         if has_same_learners and self.ledger.canvas.has_seen_later_list(self._list_saved_at, was_replaced):
             raise LearnerError(
-                f"{path} is older than another list of these learners, so an import could replace marks typed in Canvas since.",
+                f"{path} is older than another list of these learners.",
+                cause="it lacks the marks that were typed in Canvas since, so an import could replace them",
                 do="pass their latest list, or download a fresh one",
             )
 
