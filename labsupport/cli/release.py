@@ -15,20 +15,25 @@ from labsupport.publish.question_files import Names
 from labsupport.publish.shelf import Shelf
 from labsupport.publish.term import Term
 
+NEEDS_AN_EDITION = "--include adds files to a learners' edition."
+
 
 def main(arguments: argparse.Namespace) -> int:
     """Run the ``release`` command."""
     if arguments.solutions and not arguments.for_learners:
         raise LearnerError("--solutions adds solutions to a learners' edition.", do="add --for-learners DIR")
     if arguments.include and not (arguments.for_learners or arguments.extra):
-        raise LearnerError("--include adds files to a learners' edition.", do="add --for-learners DIR")
+        raise LearnerError(NEEDS_AN_EDITION, do="add --for-learners DIR")
     if arguments.despite_late_work and not arguments.solutions:
         raise LearnerError("--despite-late-work has no effect on its own.", do="name an assignment with --solutions")
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
         choice = release.included(arguments, root)
-        named = choice.names | selection.listed(Shelf(release.ROOT, root))
+        listed = selection.listed(Shelf(release.ROOT, root))
+        if not arguments.for_learners and choice.named - listed:  # It can still confirm a listed file's change.
+            raise LearnerError(NEEDS_AN_EDITION, do=f"add --for-learners DIR, or name the file in {selection.LIST}")
+        named = choice.names | listed
         files = questions.outdated(root, Names(ever=named, now=choice.named))
         if files and arguments.check:
             for path in files:

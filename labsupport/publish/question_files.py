@@ -73,13 +73,14 @@ def copies(root: Path) -> dict[str, str]:
     }
 
 
-def outputs(root: Path) -> set[str]:
-    """Return the files that the notebooks of `root` visibly write, and their lessons' projects."""
+def outputs(folders: Collection[Path]) -> set[str]:
+    """Return the files that some lessons visibly write, and their projects. Each has a folder in lab_checks/."""
     found = set()
-    for path in root.glob("solutions/*.ipynb"):
-        found |= references.written(references.Text.of_solved(path.name, path.read_bytes()).code)
-    for module in root.glob(f"lessons/{catalogue.CHECKS_FOLDER}/*/lesson.py"):
-        found.update(PROJECT_FILE.findall(module.read_text("utf-8")))
+    for folder in folders:
+        solved = reading.solved_notebook(folder)
+        found |= references.written(references.Text.of_solved(solved.name, solved.read_bytes()).code)
+        if (folder / "lesson.py").is_file():
+            found.update(PROJECT_FILE.findall((folder / "lesson.py").read_text("utf-8")))
     return found
 
 
@@ -127,31 +128,41 @@ def _linked(text: references.Text, files: Mapping[str, Path]) -> dict[str, Path]
     return found
 
 
-def require_unrehearsed(found: Files, folder: Path, at_risk: Collection[str], named: Names) -> None:
-    """Raise `LearnerError` if learners would get a file from lessons/ that may hold the answers of a rehearsal.
+def starters(found: Files, folder: Path, at_risk: Collection[str], named: Names) -> dict[str, str]:
+    """Return the digest of each file that learners get from lessons/, and that a rehearsal could fill with answers.
 
     Only the instructor knows whether such a file is a starter, so it must be named, and named again if it changes.
 
     Args:
         folder: The folder with the lesson's record.
         at_risk: The files in lessons/ that the code writes, or of which solutions/ has another version.
+
+    Raises:
+        LearnerError: Such a file is not named, or has changed since the last release.
     """
-    released = {name: data for one in question.released(folder).questions for name, data in one.files.items()}
-    for name, path in {**found.given, **found.linked}.items():
-        if name not in at_risk or f"lessons/{name}" in named.now:
+    earlier = question.released(folder).starters
+    digests = {}
+    for name, path in sorted({**found.given, **found.linked}.items()):
+        # A starter stays one if it is overwritten with its solved version, but not if `release` copies it instead.
+        is_starter = name in at_risk or (name in earlier and path == folder.parents[1] / name)
+        if not is_starter:
+            continue
+        digests[name] = versions.digest(path.read_bytes())
+        if f"lessons/{name}" in named.now:
             continue
         if f"lessons/{name}" not in named.ever:
             raise LearnerError(
-                f"{path} differs from its namesake in solutions/, so nothing was released.",
+                f"{path} has a namesake in solutions/, so nothing was released.",
                 cause="it may hold your answers from a rehearsal",
                 do=f"move it away to hand out the other one; if learners should get it, name it in {selection.LIST}",
             )
-        if name in released and released[name] != encoded({name: path})[name]:
+        if earlier.get(name, digests[name]) != digests[name]:
             raise LearnerError(
                 f"{path} has changed since the last release, so nothing was released.",
                 cause="it may hold your answers from a rehearsal",
                 do=f"restore it; if learners should get the new version, add --include lessons/{name}",
             )
+    return digests
 
 
 def require_fit(found: Files, root: Path, included: Collection[str] = ()) -> None:

@@ -51,11 +51,12 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
     own = {name: path for name, path in beside.listed(lessons).items() if name not in copies}
     initial = {name: path for name, path in own.items() if f"lessons/{name}" in named.ever}
     private = beside.listed(root / "solutions")
-    written_by_any = question_files.outputs(root)
+    folders = list(_lesson_folders(root))
+    written_by_any = question_files.outputs(folders)
     differing = {name for name in own.keys() & private.keys() if own[name].read_bytes() != private[name].read_bytes()}
     files: dict[Path, bytes | None] = {lessons / name: None for name in copies}
     problems = []
-    for folder in _lesson_folders(root):
+    for folder in folders:
         path = reading.solved_notebook(folder)
         with conversion.errors_naming(path):
             solved = reading.read(path.read_text("utf-8"), folder)
@@ -73,14 +74,15 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
             trial = _Trial(solved, cells, servers, forks)
             outputs |= trial.outputs(used)
             used = used.without(outputs, initial)
-            question_files.require_unrehearsed(used, folder, differing | outputs, named)
+            starters = question_files.starters(used, folder, differing | outputs, named)
             public = solved.public._replace(questions=used.attached_to(solved.public.questions))
             public = public._replace(questions=[trial.planned(one, used) for one in public.questions])
             problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions, used)]
         given = {name: file.read_bytes() for name, file in {**used.given, **used.linked}.items()}
         files |= {lessons / name: data for name, data in given.items()}
         public = public._replace(
-            handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)}
+            handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)},
+            starters=starters,
         )
         earlier = question.released(folder)
         lines = [*_listing(public.questions, earlier.questions), *solved.notes, *trial.notes, *trial.slow_cells()]

@@ -265,7 +265,8 @@ def _outputs_of_rehearsal(shelf: Shelf) -> set[str]:
             outputs.add(f"lessons/{lesson.project_file}")
         if lesson.project_file and not is_added(lesson):  # The course's check names that file, but never holds it.
             outputs.add(f"{checks_of(lesson)}/{lesson.project_file}")
-    for root in shelf.roots:
-        for name, path in locations.notebooks_in(root / "solutions").items():
-            outputs |= Text.of_solved(f"lessons/{name}", path.read_bytes()).outputs()
+    for lesson in (*catalogue.lessons(), *catalogue.UNGRADED):
+        for root in shelf.roots:
+            if (solved := root / "solutions" / f"{lesson.notebook}.ipynb").is_file():
+                outputs |= Text.of_solved(file_of(lesson), solved.read_bytes()).outputs()
     return outputs

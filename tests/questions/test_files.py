@@ -97,7 +97,7 @@ def test_a_file_that_only_the_solution_names_goes_out_once_the_text_mentions_it(
 
 def test_an_edited_copy_goes_out_only_if_it_is_named(tmp_path):
     release(tmp_path, ["import starter", ESSAY], {"solutions/starter.py": "q = None"})
-    with pytest.raises(LearnerError, match="differs from its namesake"):
+    with pytest.raises(LearnerError, match="has a namesake"):
         release(tmp_path, ["import starter", ESSAY], {"lessons/starter.py": "q = 3"})
     named = ["lessons/starter.py"]
     assert release(tmp_path, ["import starter", ESSAY], {}, named, again=named) == {"starter.py": "q = 3"}
@@ -112,6 +112,20 @@ def test_an_initial_version_that_a_rehearsal_has_overwritten_must_be_named_again
         release(tmp_path, cells, {"lessons/state.txt": "2"}, named)
     release(tmp_path, cells, {}, named, again=named)
     assert release(tmp_path, cells, {}, named) == {"state.txt": "2"}
+
+
+@pytest.mark.parametrize("mention", ["import node", text("Complete [the node](node.py).")], ids=["import", "link"])
+@pytest.mark.parametrize("typed", ["solved = 1", "solved = 2"])
+def test_a_starter_that_a_rehearsal_has_solved_must_be_named_again(tmp_path, mention, typed):
+    named = ["lessons/node.py"]
+    release(tmp_path, [mention, ESSAY], {"solutions/node.py": "solved = 1", "lessons/node.py": ""}, named)
+    with pytest.raises(LearnerError, match="has changed since the last release"):
+        release(tmp_path, [mention, ESSAY], {"lessons/node.py": typed}, named)
+
+
+def test_data_that_another_notebook_of_the_instructors_generates_goes_out(tmp_path):
+    save(tmp_path / "solutions/make_data.ipynb", ["table.to_csv('trace.csv')"])
+    assert release(tmp_path, ["open('trace.csv')", ESSAY], {"solutions/trace.csv": "1"}) == {"trace.csv": "1"}
 
 
 def test_an_answer_that_another_notebook_writes_stays_out(tmp_path):
