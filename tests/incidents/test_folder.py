@@ -13,7 +13,8 @@ from labsupport.grading.intake import submissions
 from labsupport.incidents import cards
 from labsupport.incidents.catalogue import SCENARIOS
 from labsupport.incidents.folder import IncidentFolder, notebook_directory, sources_in
-from labsupport.publish import edition, versions
+from labsupport.publish import versions
+from labsupport.publish.shelf import Shelf
 from labsupport.publish.site import recordings
 from labsupport.workspace import inventory
 
@@ -84,7 +85,7 @@ def test_the_files_stay_out_of_git_submissions_editions_and_updates(folder, tmp_
     only = ["lessons/mine.ipynb"]
     assert list(pack._python_files(tmp_path / "lessons")) == []
     assert list(submissions.files_in(tmp_path, None)) == [Path(*only)]
-    assert list(edition._files_of(tmp_path, ["lessons"], [])) == only
+    assert list(Shelf(tmp_path).paths) == only
     assert list(versions.files_in(tmp_path, "lessons")) == only
     found = inventory.take(tmp_path, tmp_path / "new")
     assert (found.movable, found.staying) == (only, ["lessons/incident-files"])

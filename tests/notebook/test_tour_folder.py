@@ -48,9 +48,13 @@ def test_the_browser_edition_uses_them_too(lessons, monkeypatch):
 
 def test_an_instructors_lessons_are_found_from_the_tour(lessons, monkeypatch):
     added = []
-    (lessons / catalogue.CHECKS_FOLDER).mkdir()
+    ours = lessons / catalogue.CHECKS_FOLDER / "l50_tokens"
+    ours.mkdir(parents=True)
     monkeypatch.chdir(lessons / "tour")
     monkeypatch.setattr(catalogue, "add_lessons", added.append)
+    catalogue.add_lessons_beside_notebook()
+    assert added == []  # An update leaves such a folder behind when it withdraws the last lesson.
+    (ours / "lesson.py").touch()
     catalogue.add_lessons_beside_notebook()
     assert added == [lessons / catalogue.CHECKS_FOLDER]
 
