@@ -21,6 +21,7 @@ from sphinx.util import logging
 
 from labsupport import locations
 
+BEFORE_SPHINX = 100
 AFTER_THEME = 900  # Sphinx calls handlers in ascending order of priority, and the theme's handler has the default, 500.
 PAGE_SUFFIXES = (".md", ".ipynb")
 BROWSER_EDITION = "lab/"
@@ -33,6 +34,7 @@ logger = logging.getLogger(__name__)
 def setup(app: Sphinx) -> None:
     """Register this extension. Sphinx calls this function."""
     app.connect("builder-inited", _use_wrapping_formatter)
+    app.connect("doctree-read", _unquote_pictures, priority=BEFORE_SPHINX)
     app.connect("doctree-resolved", _resolve_links)
     app.connect("doctree-resolved", _exclude_outputs_from_search)
     app.connect("html-page-context", _give_captions_a_level, priority=AFTER_THEME)
@@ -68,6 +70,13 @@ def _exclude_outputs_from_search(app: Sphinx, doctree: nodes.document, page: str
     for container in doctree.findall(nodes.container):
         if "cell_output" in container["classes"]:
             container["classes"].append("no-search")
+
+
+def _unquote_pictures(app: Sphinx, doctree: nodes.document) -> None:
+    """Let Sphinx find a picture whose name has a space. It takes the address for a path, without decoding it."""
+    for image in doctree.findall(nodes.image):
+        if not urlsplit(image["uri"]).scheme:
+            image["uri"] = unquote(image["uri"])
 
 
 def _resolve_links(app: Sphinx, doctree: nodes.document, page: str) -> None:
