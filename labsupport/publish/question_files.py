@@ -152,9 +152,9 @@ def starters(found: Files, folder: Path, at_risk: Collection[str], named: Names)
             continue
         if f"lessons/{name}" not in named.ever:
             raise LearnerError(
-                f"{path} has a namesake in solutions/, so nothing was released.",
+                f"{path} is a starter, or has a namesake in solutions/, so nothing was released.",
                 cause="it may hold your answers from a rehearsal",
-                do=f"move it away to hand out the other one; if learners should get it, name it in {selection.LIST}",
+                do=f"if learners should get it, name it in {selection.LIST}; otherwise move it away",
             )
         if earlier.get(name, digests[name]) != digests[name]:
             raise LearnerError(
