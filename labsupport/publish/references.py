@@ -72,7 +72,7 @@ class Text:
         """
         text = cls(name)
         released = _released().get(name, {}) if name in shipped.listed() else {}
-        if versions.digest(data) in released or (_is_courses_code(name) and not name.endswith(".py")):
+        if versions.digest(data) in released or (is_courses_code(name) and not name.endswith(".py")):
             return text
         if name.endswith(".ipynb"):
             unedited = {digest for cells in released.values() for digest in cells.values()}
@@ -130,7 +130,7 @@ class Text:
     @property
     def _folders(self) -> list[str]:
         """Return the folders from which the code's names may start."""
-        if _is_courses_code(self.name):
+        if is_courses_code(self.name):
             # A fork may have given one of the course's checks a data file.
             return [posixpath.dirname(self.name)] if self.name.startswith(LESSONS_PACKAGE) else []
         return [posixpath.dirname(self.name), *SEARCH_PATH]
@@ -167,7 +167,7 @@ class Text:
 _released = functools.cache(versions.released)
 
 
-def _is_courses_code(name: str) -> bool:
+def is_courses_code(name: str) -> bool:
     """Return whether a file came with the package. Such a file names many outputs, such as grades.csv."""
     return name.startswith("labsupport/") and name in shipped.listed()
 

@@ -16,7 +16,7 @@ from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import conventions, conversion, pages, shipped
+from labsupport.publish import conventions, conversion, pages, references, shipped
 from labsupport.publish.references import LESSONS_PACKAGE, OWN_CHECKS, Text
 from labsupport.publish.shelf import DEFINITION, Shelf, conflict
 from labsupport.questions import question
@@ -106,7 +106,7 @@ class Selection:
             return {}
         # `release` has already chosen the files that the code of a notebook with questions gets.
         has_questions = {file_of(one) for one in self._lessons if _record_of(one).questions}
-        waiting = [Text.of(name, data) for name, data in files.items()]
+        waiting = _texts(files, candidates)
         remaining = set(candidates) - self._rehearsed - _outputs(waiting)
         for lesson in self._lessons:  # A lesson may compute the names of its checks.
             imports = [f"import {one.checked_by.partition(':')[0]}" for one in lesson.exercises]
@@ -178,7 +178,7 @@ def report(shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in 
     if not left and not shelf.links:
         return
     # Learners may well need these, so each is named.
-    texts = [Text.of(name, data) for name, data in files.items()]
+    texts = _texts(files, left)
     mentioned = set().union(*(text.links() & left | text.uses(left) for text in texts))
     outputs = mentioned & (_outputs(texts) | _outputs_of_rehearsal(shelf))
     matches = set().union(*(text.matches(left) for text in texts)) - outputs
@@ -251,6 +251,13 @@ def _record_of(lesson: Lesson) -> question.Released:
 def _handed(lesson: Lesson) -> list[str]:
     """Return the files that ``release`` has chosen for a lesson's questions."""
     return [f"lessons/{name}" for name in _record_of(lesson).handed]
+
+
+def _texts(files: Mapping[str, bytes], candidates: Collection[str]) -> list[Text]:
+    """Return the texts that may refer to a candidate. The course's many modules refer only to files in the package."""
+    needs_package = any(name.startswith("labsupport/") for name in candidates)
+    names = [name for name in files if needs_package or not references.is_courses_code(name)]
+    return [Text.of(name, files[name]) for name in names]
 
 
 def _outputs(texts: Iterable[Text]) -> set[str]:
