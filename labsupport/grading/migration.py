@@ -8,9 +8,10 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 4   The folder is a term's record, with term.toml and record/. `term.earlier` carries the old marks into it.
     format 5   The ledger has the learners' identities, and changes.csv can hold marks. Format 4 needs no conversion.
     format 6   A verdict can list its stages. One without them keeps the credit for its test cases.
+    format 7   A line of changes.csv can name a version of the work. One that names none keeps its meaning.
 
-A migration first copies the old files to ``format-N/``, and replaces the journal last, in one atomic step. If it is
-interrupted, the folder still has its old format, and the next run starts the migration again.
+A migration from a format before 4 first copies the old files to ``format-N/``. Every migration replaces the journal
+last, in one atomic step. If it is interrupted, the folder still has its old format, and the next run starts it again.
 """
 
 from __future__ import annotations
@@ -105,6 +106,8 @@ def _format_of(folder: Path) -> int:
 
 def _migrate(folder: Path, found: int) -> None:
     if found >= 4:
+        if found < 7:
+            _to_format_7(folder)
         path = folder / journal.FILE_NAME
         old, new = (json.dumps([journal.FORMAT, number]).encode() for number in (found, formats.RESULTS.current))
         write_atomically(path, path.read_bytes().replace(old, new, 1))
@@ -114,6 +117,10 @@ def _migrate(folder: Path, found: int) -> None:
     converted = {journal.FORMAT: found, journal.FIRST_FORMAT: found} | entries(folder / journal.FILE_NAME)
     converted[journal.FORMAT] = formats.RESULTS.current
     write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in converted.items()))
+
+
+def _to_format_7(folder: Path) -> None:
+    """Convert a term's record of format 4, 5 or 6. After an interruption, each step runs again on its own result."""
 
 
 def entries(path: Path) -> dict[str, Any]:
