@@ -10,9 +10,9 @@ from pathlib import Path
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.policy.rules import Policy
 
-Key = tuple[str, str]  # A line's learner as written, and its assignment, lesson or exercise.
+Key = tuple[str, str]  # A line's learner as written, and its scope. See `instructor.split_scope`.
 Cells = dict[str, str]  # A line's other cells by column, without the empty ones.
-DECISION_COLUMNS = instructor.KNOWN_COLUMNS[2:]
+DECISION_COLUMNS = instructor.DECISION_COLUMNS
 TEXT_COLUMNS = ("learner", "comment", "belongs_to")
 FORMULA_START = re.compile(r"""(^|[,;\t\n])(?=[\s"]*[=+@-])""")
 WORD_JOINER = "\u2060"  # It keeps a spreadsheet from seeing a formula, and `spreadsheets.read` removes it.
@@ -46,15 +46,16 @@ class ChangesTable:
         """Return the file's contents with these lines added or replaced. A line without cells is removed."""
         header = list(self._table.header)
         columns = dict(self._columns)
-        for name in ("lesson", *(name for cells in lines.values() for name in cells)):
+        written = {key: _with_key(key, cells) for key, cells in lines.items() if cells}
+        for name in ("lesson", *(name for cells in written.values() for name in cells)):
             if name not in columns:
                 columns[name] = len(header)
                 header.append(name)
         replaced = dict(self._rejoined)
         added = []
-        for (learner, scope), cells in lines.items():
+        for key, cells in lines.items():
             rows = []
-            for old in self._rows.get((learner, scope), ()):
+            for old in self._rows.get(key, ()):
                 # The instructor's own columns stay, even if the decision is removed.
                 notes = set(range(len(self._table.header))) - set(columns.values())
                 replaced[old.line] = [old.cell(column) if column in notes else "" for column in range(len(header))]
@@ -63,7 +64,14 @@ class ChangesTable:
                 if not rows:
                     rows.append([""] * len(header))
                     added.append(rows[0])
-                for name, text in {"learner": learner, "lesson": scope, **cells}.items():
+                for name, text in written[key].items():
                     is_text = name in TEXT_COLUMNS
                     rows[-1][columns[name]] = FORMULA_START.sub(rf"\1{WORD_JOINER}", text) if is_text else text
         return spreadsheets.rewritten(self.path, self._table, header, replaced, added)
+
+
+def _with_key(key: Key, cells: Cells) -> Cells:
+    """Return all cells of a line. A table gets the column version only when a line needs it."""
+    learner, scope = key
+    lesson, version = instructor.split_scope(scope)
+    return {"learner": learner, "lesson": lesson, **({"version": version} if version else {}), **cells}

@@ -9,7 +9,8 @@
 `learner` is a name or an ID from the results. `lesson` is an assignment, a lesson, an exercise, or empty for all of
 them. `points` are added to the mark; 0 confirms it unchanged, and EX excuses the learner. The optional column
 `mark` replaces what an exercise has earned, so unlike `points` it is subject to the late penalty. The other optional
-columns are `belongs_to`, `due`, `submitted` and `accept`. docs/grading.md describes the file for instructors.
+columns are `version`, `belongs_to`, `due`, `submitted` and `accept`. docs/grading.md describes the file for
+instructors. A line's scope is its `lesson`, followed by its `version` if it has one, as in "12.1 v2".
 
 A decision belongs to the work that the instructor had seen when the line was written. `Adjustments.bound` records that
 work, and the line lapses when the learner submits something else; `grading.resubmissions` decides whether that needs
@@ -41,7 +42,8 @@ from labsupport.lessons import catalogue, omissions
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
 HEADER = "learner,lesson,points,late,comment\n"
-KNOWN_COLUMNS = ("learner", "lesson", "points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
+DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
+KNOWN_COLUMNS = ("learner", "lesson", "version", *DECISION_COLUMNS)
 COLUMNS = {letters(name): name for name in KNOWN_COLUMNS}
 COLUMNS |= {
     "student": "learner",
@@ -58,6 +60,19 @@ EXCUSED = ("ex", "excused")
 LESSON = re.compile(r"(?:lesson|exercise)?\s*(?P<lesson>\d{1,2})(?:[.,](?P<exercise>\d*?)0*|_\w+(?:\.ipynb)?)?", re.I)
 # This matches what a spreadsheet makes of "12.1" if it sees a date: "12-Jan", "12. Jan", "Dec-01" or "2027-01-12".
 DATE = re.compile(r"[\d\W]+(?:[^\W\d]{3,4}[\d\W]*)?|(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[\d\W]+")
+VERSION = re.compile(r"v?0*(?P<number>[1-9]\d{0,5})", re.I)
+SCOPE_WITH_VERSION = re.compile(r"(?P<exercise>\w+\.\d+) (?P<version>v\d+)")
+
+
+def with_version(exercise: str, version: str) -> str:
+    """Return the scope of a line about one version's answer, such as "12.1 v2"."""
+    return f"{exercise} {version}"
+
+
+def split_scope(scope: str) -> tuple[str, str]:
+    """Return a scope's cells in the columns lesson and version."""
+    found = SCOPE_WITH_VERSION.fullmatch(scope)
+    return (found["exercise"], found["version"]) if found else (scope, "")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -444,7 +459,11 @@ def _parsed(path: Path, table: Table, policy: Policy, maxima: Mapping[str, float
     changes = Adjustments(found, path.name, adds_up)
     for row, (learner, scope), cells in lines_of(path, table, policy):
         where = f"{path}, line {row.line}"
-        change = _with_marks(where, cells, scope, _adjustment(where, cells, scope, policy), maxima)
+        subject, version = split_scope(scope)
+        change = _with_marks(where, cells, subject, _adjustment(where, cells, subject, policy), maxima)
+        if version and (change.points or change.confirmed or cells["belongs_to"]):
+            do = "write the mark in the column mark, or empty the cell version"
+            raise LearnerError(f"{where}: a version applies only to a mark or a comment.", do=do)
         if cells["belongs_to"]:
             authors = filter(None, map(str.strip, cells["belongs_to"].split(";")))
             changes.authors.setdefault((learner, catalogue.lesson_of(scope)), []).extend(authors)
@@ -479,7 +498,21 @@ def lines_of(path: Path, table: Table, policy: Policy) -> Iterator[tuple[Row, tu
         if not learner:
             raise LearnerError(f"{where} names no learner.", do="write a name or an ID in the first column")
         scope = assignments.get(cells["lesson"].casefold()) or _scope(where, cells["lesson"], assignments.values())
+        if cells["version"]:
+            scope = _scope_of_version(where, scope, cells["version"])
         yield row, (learner, scope), cells
+
+
+def _scope_of_version(where: str, exercise: str, text: str) -> str:
+    found = VERSION.fullmatch(text)
+    if not found:
+        do = "write a label from submissions.csv, such as v2; if the column holds your own notes, rename it to #version"
+        raise LearnerError(f"{where}: {text!r} is not a version.", do=do)
+    scope = with_version(exercise, f"v{found['number']}")
+    if not SCOPE_WITH_VERSION.fullmatch(scope):
+        do = "name an exercise such as 12.1, or empty the cell version"
+        raise LearnerError(f"{where}: a version applies to one exercise.", do=do)
+    return scope
 
 
 def read_table(path: Path) -> Table:

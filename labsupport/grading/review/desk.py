@@ -168,7 +168,8 @@ class Desk:
         assignment = self.assignments[name]
         own = scopes(assignment)
         rows = {learner: rows[name] for learner, rows in self.term.ledger.rows.items() if name in rows}
-        lines = {key: names for key, names in self.term.changes.addressed.items() if key[1] in own}
+        addressed = self.term.changes.addressed
+        lines = {key: names for key, names in addressed.items() if instructor.split_scope(key[1])[0] in own}
         learners = self.filed.owners if assignment.rules.marks else self.filed.expected
         return [assignment, self.folders.get(name), rows, lines, learners]
 
@@ -206,7 +207,8 @@ class Desk:
         self.exported = None
         # Only a complete computation finds the lines that fit no learner.
         may_resolve = bool(self.notices.unresolved) and (bool(affected) or not keys <= new.keys())
-        touched = {key[1] for key in keys if {*old.get(key, ()), *new.get(key, ())} != {"belongs_to"}}
+        decided = [key for key in keys if {*old.get(key, ()), *new.get(key, ())} != {"belongs_to"}]
+        touched = {instructor.split_scope(scope)[0] for _, scope in decided}
         affected |= {name for name, one in self.assignments.items() if may_resolve or touched & scopes(one)}
         self._compute(affected)
 
