@@ -207,8 +207,9 @@ def _trimmed(cell: str) -> str:
     """
     if cell.isascii() and (not cell or cell.isalnum()):  # Most cells are that simple, and translating is slow.
         return cell
+    is_text = cell.startswith("\u2060")  # The review writes this word joiner before text that looks like a formula.
     cell = unicodedata.normalize("NFC", cell.translate(INVISIBLE)).strip()
-    return cell[2:-1] if cell.startswith('="') and cell.endswith('"') else cell
+    return cell[2:-1] if cell.startswith('="') and cell.endswith('"') and not is_text else cell
 
 
 def _reader_options(text: str, separator: str) -> dict:

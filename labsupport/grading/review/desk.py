@@ -217,6 +217,19 @@ class Desk:
         identities = [one for key in keys for one in self.term.changes.identities(key, DECISION_COLUMNS)]
         return {one: self.term.ledger.decisions.get(one) for one in identities}
 
+    def inherited(self, lines: Mapping[Key, Cells]) -> Bindings:
+        """Return the `bindings` with which these lines, which have each lost a value, concern the same work as now."""
+        if not lines:
+            return {}
+        _, changes = self._parsed(self.table.edited(lines))
+        present = self.term.changes.bindings
+        found: Bindings = {}
+        for key in lines:
+            # A decision's identity includes its values, so the rest of the line would count as newly written.
+            before, after = (one.identities(key, ("mark", "late")) for one in (self.term.changes, changes))
+            found |= {new: present.get(old) for old, new in zip(before, after, strict=False) if new != old}
+        return found
+
     def save(
         self,
         lines: Mapping[Key, Cells],

@@ -2,13 +2,17 @@
 
 Each form states what its page showed. If the work or a decision has changed since, the form is refused as a whole, so
 no tab overwrites a decision or marks an answer that it has not shown.
+
+A save changes only the values that the instructor has typed or chosen, for the learners that the form names. Its `Undo`
+brings back exactly those values, and nothing that another save has changed.
 """
 
 from __future__ import annotations
 
 import collections
+import typing
 import urllib.parse
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import NamedTuple
 
 from labsupport.errors import LearnerError
@@ -25,7 +29,9 @@ from labsupport.grading.review.items import Item
 from labsupport.grading.term.submitted import short_hash
 
 Form = Mapping[str, str]
+Marks = set[tuple[str, str]]  # Each is a learner's name and an assignment's.
 ABOVE_MAXIMUM = "That is above the maximum, so a file for Moodle leaves this learner out."
+MAX_FIELD_LENGTH = 30_000  # A workbook's cell holds 32,767 characters, and loses the rest.
 
 
 class Stale(LearnerError):
@@ -44,18 +50,21 @@ class _Unanswered(Exception):
 
 
 class Saved(NamedTuple):
-    """The reply to a form: a confirmation, the next page (empty for the same one), and an `Undo` as JSON."""
+    """The reply to a form: a confirmation, the next page (empty for the same one), and an `Undo` as JSON.
+
+    If `is_undone`, that `Undo` makes the save again, so the page must not put it on the key that undoes.
+    """
 
     message: str
     next: str = ""
     undo: str = ""
+    is_undone: bool = False
 
 
 class Reversal(NamedTuple):
     """Replaces a line's cells, provided that they are still the `expected` ones."""
 
-    learner: str
-    scope: str
+    key: tuple[str, ...]
     expected: dict[str, str]
     restored: dict[str, str]
 
@@ -66,12 +75,21 @@ class Undo(NamedTuple):
     work: str
     lines: tuple[Reversal, ...]
     bound: Bindings
+    is_redo: bool
 
 
-def undo_of(desk: Desk, restored: Mapping[Key, Cells], bound: Bindings) -> str:
+class Value(NamedTuple):
+    """One cell of a line, as a page has shown it."""
+
+    key: tuple[str, ...]
+    column: str
+    text: str
+
+
+def undo_of(desk: Desk, restored: Mapping[Key, Cells], bound: Bindings, is_redo: bool = False) -> str:
     """Return the value of a form that gives these lines the cells `restored`, for the work in `bound`."""
-    lines = tuple(Reversal(*key, desk.table.lines.get(key, {}), cells) for key, cells in restored.items())
-    return records.dumps(Undo(desk.work, lines, bound))
+    lines = tuple(Reversal(key, desk.table.lines.get(key, {}), cells) for key, cells in restored.items())
+    return records.dumps(Undo(desk.work, lines, bound, is_redo))
 
 
 class _Edits:
@@ -83,6 +101,7 @@ class _Edits:
         self._renewed: dict[Key, set[str]] = collections.defaultdict(set)
         self._shown: dict[Key, tuple[str, Paper]] = {}
         self._kept: Bindings = {}
+        self._trimmed: list[Key] = []
 
     def key(self, item: Item, scope: str) -> Key:
         """Return the key of an item's line, and note the work that the form has shown for it."""
@@ -95,6 +114,8 @@ class _Edits:
         """Set some cells of a line. With `again`, an unchanged cell counts as a new decision too."""
         old = self._lines.get(key, self._desk.table.lines.get(key, {}))
         if changed := {name for name, text in cells.items() if text != old.get(name, "") or (again and text)}:
+            for name in changed:
+                _require_length(name, cells[name])
             self._lines[key] = {name: text for name, text in (old | cells).items() if text}
             self._renewed[key] |= changed
 
@@ -103,19 +124,24 @@ class _Edits:
         key = self.key(item, scope)
         if not item.is_withheld(scope):
             self.put(key, cells, again)
-        elif cells.get("mark") or cells.get("points") or (cells["comment"] and not item.lapsed(scope)):
+        elif cells.get("mark") or cells.get("points") or (cells.get("comment") and not item.lapsed(scope)):
             self.put(key, dict.fromkeys(items.AWARD_COLUMNS, "") | cells, again=True)
-        elif cells["comment"]:
+        elif cells.get("comment"):
             self.put(key, {"comment": cells["comment"]}, again=True)
 
-    def mark(self, item: Item, mark: Mark, text: str, comment: str, again: bool = False) -> None:
-        """Set an exercise's mark and comment. Added points stay, unless a mark replaces them."""
+    def mark(self, item: Item, mark: Mark, text: str | None, comment: str | None, again: bool = False) -> None:
+        """Set an exercise's mark and comment, or with None leave it. Added points stay unless a mark replaces them."""
         scope = mark.exercise.id
-        cells = {"comment": comment}
-        if text or item.typed_mark(scope):
+        cells = {} if comment is None else {"comment": comment}
+        if text is not None and (text != item.typed_mark(scope) or (again and text)):
             is_excused = text.lower() in instructor.EXCUSED
             cells |= {"mark": "" if is_excused else text, "points": "EX" if is_excused else ""}
         self.decide(item, scope, cells, again)
+
+    def remove(self, key: Key, column: str) -> None:
+        """Empty one cell. The rest of its line stays with the work that it was written for."""
+        self.put(key, {column: ""})
+        self._trimmed.append(key)
 
     def settle(self, paper: Paper, lapsed: Lapsed, choice: str) -> None:
         """Keep or drop an award that was given for other work, unless the form has replaced it."""
@@ -138,8 +164,50 @@ class _Edits:
             if "accept" in self._renewed[key]:  # An earlier consent would come back as an unused one.
                 cells.pop("accept", None)
         bound = self._desk.bindings(old)
-        self._desk.save(self._lines, self._renewed, self._shown, restored=self._kept)
+        inherited = self._desk.inherited({key: self._lines[key] for key in self._trimmed})
+        renewed = {key: columns for key, columns in self._renewed.items() if key not in self._trimmed}
+        self._desk.save(self._lines, renewed, self._shown, restored=self._kept | inherited)
         return undo_of(self._desk, old, bound)
+
+
+def _require_length(column: str, text: str) -> None:
+    if len(text) > MAX_FIELD_LENGTH:
+        raise LearnerError(
+            f"The {'comment' if column == 'comment' else 'value'} has {len(text):,} characters, "
+            f"and the limit is {MAX_FIELD_LENGTH:,}.",
+            do="shorten it",
+        )
+
+
+def _queued(desk: Desk) -> Marks:
+    """Return the marks in the queue."""
+    return {(item.owner.name, item.assignment.name) for item in items.queue(desk)}
+
+
+def _marks_of(desk: Desk, keys: Collection[Key]) -> Marks:
+    """Return the marks that these lines for whole assignments are about, however they spell the learner's name."""
+    lines = {key[:2] for key in keys}
+    addressed = desk.term.changes.addressed.items()
+    return {(owner.name, scope) for (owner, scope), names in addressed for name in names if (name, scope) in lines}
+
+
+def _with_effects(desk: Desk, message: str, queued: Marks, accepted: Collection[tuple[str, str]] = ()) -> str:
+    """Return the confirmation of an undo or a removal, with its effects on the export.
+
+    Args:
+        queued: The result of `_queued` before that edit.
+        accepted: The marks from which it has taken a consent.
+    """
+    now = _queued(desk)
+    returned = now - queued
+    if len(returned) == 1:
+        [(learner, assignment)] = returned
+        message += f" {learner}, {assignment} is now in the queue: exports omit that mark and the learner's total."
+    elif returned:
+        message += f" {len(returned)} marks are now in the queue: exports omit them and those learners' totals."
+    if not now.issuperset(accepted):
+        message += " An accepted mark that has been exported stays final. To change it, open it under Learners."
+    return message
 
 
 def save_mark(desk: Desk, form: Form) -> Saved:
@@ -200,25 +268,57 @@ def _authors(desk: Desk, text: str) -> list[str]:
     return names
 
 
-def save_group(desk: Desk, form: Form) -> Saved:
-    """Give the selected answers of a group one mark and comment."""
+def _ticked(desk: Desk, form: Form) -> tuple[list[groups.Group], groups.Group, list[groups.Answer]]:
+    """Return the groups of a form's exercise, the form's own group, and its selected answers."""
     exercise = form["exercise"]
     found = groups.of_exercise(desk, form["assignment"], exercise)
     group = next((one for one in found if one.name == form["group"]), None)
     answers = {f"answer-{one.item.stamp(exercise)}": one for one in (group.answers if group else ())}
     selected = [field for field in form if field.startswith("answer-")]
     if not selected:
-        raise LearnerError("No answer is selected.", do="select the learners who get this mark, or choose Skip")
+        raise LearnerError("No answer is selected.", do="select the learners whom this concerns, or choose Skip")
     if not group or not answers.keys() >= set(selected):
         raise Stale
+    return found, group, [answers[field] for field in selected]
+
+
+def save_group(desk: Desk, form: Form) -> Saved:
+    """Give the selected answers of a group one mark and comment. An empty field changes nothing."""
+    found, group, answers = _ticked(desk, form)
     edits = _Edits(desk)
-    for item, mark in map(answers.__getitem__, selected):
-        edits.mark(item, mark, form["mark"], form["comment"], again=bool(mark.change.lapsed))
-    marked = {answers[field].item.owner.name for field in selected}
+    for answer in answers:
+        _, own = answer.decision
+        comment = _with_comment(own, form["prefilled"], form["comment"]) if form["comment"] else None
+        edits.mark(answer.item, answer.mark, form["mark"] or None, comment, again=bool(answer.mark.change.lapsed))
+    marked = {answer.item.owner.name for answer in answers}
     following = groups.next_step(desk, found, group, group.position(form["learner"]), marked)
     undo = edits.save()
-    message = f"Saved {exercise} for {len(selected)} of the learners." if undo else "Nothing was changed."
+    message = f"Saved {form['exercise']} for {len(answers)} of the learners." if undo else "Nothing was changed."
     return Saved(message, following, undo)
+
+
+def _with_comment(own: str, prefilled: str, typed: str) -> str:
+    """Return a learner's comment with a group's, which replaces the one that its field showed, or else is appended."""
+    # The line breaks make a comment match only as whole lines.
+    lines = f"\n{own}\n"
+    if prefilled and f"\n{prefilled}\n" in lines and typed != own:
+        return lines.replace(f"\n{prefilled}\n", f"\n{typed}\n", 1).strip()
+    return own if f"\n{typed}\n" in lines else f"{own}\n{typed}".strip()
+
+
+def unmark_group(desk: Desk, form: Form) -> Saved:
+    """Remove the instructor's marks from the selected answers of a group. Their comments stay."""
+    _, _, answers = _ticked(desk, form)
+    marked = [answer.item for answer in answers if answer.decision[0]]
+    if not marked:
+        raise LearnerError("None of the selected answers has a mark from you.", do="select those that have one")
+    queued = _queued(desk)
+    edits = _Edits(desk)
+    for item in marked:
+        edits.remove(item.key(form["exercise"]), "mark" if "mark" in item.cells(form["exercise"]) else "points")
+    undo = edits.save()
+    message = f"Removed your mark for {form['exercise']} from {len(marked)} of the learners."
+    return Saved(_with_effects(desk, message, queued), undo=undo)
 
 
 def waiting(desk: Desk) -> tuple[list[Item], str]:
@@ -245,13 +345,39 @@ def undo(desk: Desk, form: Form) -> Saved:
         asked = records.loads(Undo, form["undo"])
     except records.Malformed:
         raise Stale from None
-    expected = {(one.learner, one.scope): one.expected for one in asked.lines}
+    expected = {_key(one.key): one.expected for one in asked.lines}
     if asked.work != desk.work or any(desk.table.lines.get(key, {}) != cells for key, cells in expected.items()):
         raise Stale
     bound = desk.bindings(expected)
-    lines = {(one.learner, one.scope): one.restored for one in asked.lines}
+    queued = _queued(desk)
+    lines = {_key(one.key): one.restored for one in asked.lines}
+    accepted = _marks_of(desk, [key for key, cells in expected.items() if "accept" in cells.keys() - lines[key].keys()])
     desk.save(lines, renewed={}, shown={}, restored=asked.bound)
-    return Saved("The decision was undone.", undo=undo_of(desk, expected, bound))
+    message = "The save was made again." if asked.is_redo else "The save was undone."
+    reverse = undo_of(desk, expected, bound, is_redo=not asked.is_redo)
+    return Saved(_with_effects(desk, message, queued, accepted), undo=reverse, is_undone=not asked.is_redo)
+
+
+def remove(desk: Desk, form: Form) -> Saved:
+    """Remove one value of a line, unless it has changed."""
+    try:
+        value = records.loads(Value, form["value"])
+    except records.Malformed:
+        raise Stale from None
+    key = _key(value.key)
+    if desk.table.lines.get(key, {}).get(value.column) != value.text:
+        raise Stale
+    queued = _queued(desk)
+    accepted = _marks_of(desk, [key] if value.column == "accept" else [])
+    edits = _Edits(desk)
+    edits.remove(key, value.column)
+    undo = edits.save()
+    message = f"Removed one decision on {key[0]}, {key[1] or 'all assignments'}."
+    return Saved(_with_effects(desk, message, queued, accepted), undo=undo)
+
+
+def _key(stored: tuple[str, ...]) -> Key:
+    return typing.cast(Key, stored)  # A record has no tuples of a fixed length.
 
 
 def discard(desk: Desk, form: Form) -> Saved:
@@ -309,8 +435,10 @@ def export(desk: Desk, form: Form) -> Saved:
 ACTIONS: dict[str, Callable[[Desk, Form], Saved]] = {
     "mark": save_mark,
     "exercise": save_group,
+    "unmark": unmark_group,
     "accept": accept_all,
     "undo": undo,
+    "remove": remove,
     "discard": discard,
     "restore": restore,
     "export": export,

@@ -13,7 +13,7 @@ from markupsafe import Markup
 from labsupport.errors import LearnerError
 from labsupport.grading import records
 from labsupport.grading.intake import instructor, spreadsheets
-from labsupport.grading.intake.changes_table import Cells
+from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.reasons import Kind, Reader, kind_of, worded
 from labsupport.grading.reports import imports, pages
 from labsupport.grading.reports.upload import some
@@ -48,7 +48,7 @@ def _render(template: str, desk: Desk, **values: object) -> str:
             desk=desk,
             queue=queue,
             open_count=len(queue) + len(desk.filed.unfiled),
-            removal=lambda key: forms.undo_of(desk, {key: {}}, bound={}),
+            removals=_removals,
             **values,
         )
     )
@@ -163,6 +163,12 @@ def _described(cells: Cells) -> str:
     elif spreadsheets.number(cells.get("points", "")) == 0:
         words["points"] = "confirmed"
     return "; ".join(text.format(cells[name]) for name, text in words.items() if name in cells)
+
+
+def _removals(key: Key, cells: Cells) -> list[tuple[str, str]]:
+    """Return each value of a line in words, with the value of the form that removes it."""
+    values = [forms.Value(key, name, cells[name]) for name in DESCRIPTIONS if name in cells]
+    return [(_described({one.column: one.text}), records.dumps(one)) for one in values]
 
 
 def _verdict(mark: Mark, is_in_group: bool) -> Markup:

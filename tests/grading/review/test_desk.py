@@ -214,7 +214,7 @@ def test_an_author_and_a_discarded_file_can_be_undone(grade):
     review = Review(grade({f"ada/{FIRST}": RIGHT, f"=laptop/{FIRST}": PARTLY}, listed="learner\nada\nbo\n").out)
     review.decide("=laptop", {"author-0": "bo", "always": "on"})
     assert not items.queue(review.desk)
-    review.post("undo", fields(review.page("decisions")))
+    review.post("remove", fields(review.page("decisions")))
     review.post("discard", review.form("=laptop"))
     assert grade().points == {"ada": 5, "bo": 0}
     review.post("restore", fields(review.page("decisions")))

@@ -8,10 +8,11 @@ const drafts = {
   get fields() { return [...(document.querySelector(".panel")?.elements ?? [])].filter(field => field.name); },
 
   // The hidden fields say what a form is about. Its stamps say which work and decisions it shows.
+  isStamp: field => field.name === "stamp" || field.name === "prefilled",
   get key() {
-    return JSON.stringify(this.fields.filter(field => field.type === "hidden" && field.name !== "stamp").map(field => field.value));
+    return JSON.stringify(this.fields.filter(field => field.type === "hidden" && !this.isStamp(field)).map(field => field.value));
   },
-  get stamp() { return this.fields.map(field => (field.name === "stamp" ? field.value : field.name)).join(); },
+  get stamp() { return this.fields.map(field => (this.isStamp(field) ? field.value : field.name)).join(); },
 
   isBox: field => field.type === "checkbox" || field.type === "radio",
   state(field) { return this.isBox(field) ? field.checked : field.value; },
@@ -25,7 +26,7 @@ const drafts = {
     if (!edited.length) return this.remove();
     const draft = {
       title: document.title.replace(/ · Review$/, ""),
-      address: location.href,
+      address: location.pathname.split("/").pop() + location.search, // The token before it changes with each start.
       stamp: this.stamp,
       states: this.fields.map(field => this.state(field)),
       texts: edited.filter(field => !this.isBox(field) && field.value).map(field => field.value),

@@ -5,39 +5,121 @@ const one = selector => document.querySelector(selector);
 const all = selector => [...document.querySelectorAll(selector)];
 const NO_REPLY = "The review did not confirm this. Look at its terminal; if it has stopped, start it again and open the new address.";
 
-async function post(form, submitter) {
+const TOO_LONG = "The text is far too long for a comment. Shorten it.";
+const NO_UNDO = "Alt+U takes back only the save that you have just made. Remove earlier ones under Decisions.";
+const MAX_FORM_BYTES = 10_000_000; // The server closes the connection of a larger request without a reply.
+
+// These are the keys that were pressed during a save, with Tab and Enter as "\t" and "\n".
+let typedAhead = "";
+
+async function post(action, body) {
+  if (String(body).length > MAX_FORM_BYTES) return { ok: false, message: TOO_LONG };
   try {
-    const body = new URLSearchParams(new FormData(form, submitter));
-    const response = await fetch(form.getAttribute("action"), { method: "POST", body });
+    const response = await fetch(action, { method: "POST", body });
     return { ok: response.ok, ...(await response.json()) };
   } catch {
     return { ok: false, message: NO_REPLY };
   }
 }
 
+// Replace the page in place, because a browser drops the keys that are pressed while it loads a new document.
+async function show(address) {
+  const text = await fetch(address).then(response => response.text()).catch(() => "");
+  const page = new DOMParser().parseFromString(text, "text/html");
+  if (!page.querySelector("#saved")) {
+    drafts.isFollowingLink = true;
+    return location.assign(address);
+  }
+  const isSamePage = new URL(address, location).href === location.href;
+  const search = one("[type=search]")?.value;
+  const top = scrollY;
+  document.title = page.title;
+  document.body.replaceWith(page.body);
+  history[isSamePage ? "replaceState" : "pushState"](null, "", address);
+  scrollTo(0, 0);
+  prepare();
+  if (isSamePage && search !== undefined && one("[type=search]")) {
+    fill(one("[type=search]"), search);
+    scrollTo(0, top);
+  }
+}
+
+function setBusy(isBusy) {
+  document.body.ariaBusy = isBusy ? "true" : null;
+  one("main").inert = isBusy;
+}
+
+function tell(selector, text) {
+  Object.assign(one(selector), { textContent: text, hidden: false });
+}
+
+function fill(field, text) {
+  field.value = text;
+  field.dispatchEvent(new Event("input", { bubbles: true }));
+}
+
 document.addEventListener("submit", async event => {
   event.preventDefault();
   if (document.body.ariaBusy) return;
-  document.body.ariaBusy = "true";
-  one("#saved").hidden = true;
-  const reply = await post(event.target, event.submitter);
+  const form = event.target;
+  const otherAction = event.submitter?.getAttribute("formaction");
+  const from = location.href;
+  const focused = document.activeElement;
+  const body = new URLSearchParams(new FormData(form, event.submitter));
+  setBusy(true);
+  const reply = await post(otherAction ?? form.getAttribute("action"), body);
   if (reply.ok) {
-    if (event.target.matches(".panel")) drafts.remove();
-    const isUndo = event.target.getAttribute("action") === "undo";
-    sessionStorage.saved = JSON.stringify({ ...reply, isUndo, from: location.href });
-    drafts.isFollowingLink = true;
-    location.assign(event.target.dataset.from || reply.next || location.pathname + location.search);
+    if (form.matches(".panel") && !otherAction) drafts.remove();
+    await show(form.dataset.from || reply.next || from);
+    showConfirmation(reply, from);
+    enterTypedAhead();
   } else {
-    document.body.ariaBusy = null;
-    (event.target.querySelector("footer") ?? one("body > header")).append(one("#error"));
-    one("#error").textContent = `Not saved. ${reply.message}`;
-    one("#error").hidden = false;
+    setBusy(false);
+    (form.querySelector("footer") ?? one("body > header")).append(one("#error"));
+    tell("#error", `Not saved. ${reply.message}`);
+    focused.focus();
+    reportTypedAhead();
   }
 });
 
+function typeAhead(event) {
+  const character = { Tab: "\t", Enter: "\n" }[event.key] ?? event.key;
+  const isCommand = event.metaKey || ((event.ctrlKey || event.altKey) && !event.getModifierState("AltGraph"));
+  if (event.key === "Backspace") typedAhead = typedAhead.slice(0, -1);
+  else if ([...character].length === 1 && !isCommand) typedAhead += character;
+  else return;
+  event.preventDefault();
+}
+
+// Put the keys into the new page's fields. Enter is not repeated, because a mark must be for work that was on the screen.
+function enterTypedAhead() {
+  const [line, ...later] = typedAhead.trimStart().split("\n");
+  const texts = line.split("\t");
+  const fields = all(".panel :is(input, textarea)").filter(field => field.checkVisibility());
+  const start = fields.indexOf(document.activeElement);
+  const targets = start < 0 ? [] : fields.slice(start, start + texts.length).filter(field => !drafts.isBox(field));
+  if (!line || targets.length < texts.length) return reportTypedAhead();
+  targets.forEach((field, index) => texts[index] && fill(field, texts[index]));
+  targets.at(-1).focus();
+  typedAhead = later.join("\n");
+  if (later.length) {
+    targets.at(-1).select();
+    tell("#notice", "You typed this page's mark before the page was shown, so it is not saved yet. Check it, and press Enter.");
+  }
+  reportTypedAhead();
+}
+
+function reportTypedAhead() {
+  const text = typedAhead.trim().replace(/\s+/g, " ");
+  typedAhead = "";
+  if (text) tell("#notice", `${one("#notice").hidden ? "" : one("#notice").textContent} You typed “${text}” during the save, and that was not entered.`.trim());
+}
+
 document.addEventListener("keydown", event => {
+  if (document.body.ariaBusy) return typeAhead(event);
   const isPlainEnter = event.key === "Enter" && !event.shiftKey && !event.isComposing;
-  const shortcut = event.altKey && !event.ctrlKey && one(`[data-key="${event.code}"]`);
+  const isShortcut = event.altKey && !event.ctrlKey;
+  const shortcut = isShortcut && one(`[data-key="${event.code}"]`);
   // On a Mac, Option+N and Option+U start an accent, which a comment or a name may need.
   const isAccent = event.key === "Dead" && event.target.matches("textarea, [list]");
   if (isPlainEnter && event.target.matches("textarea, select")) {
@@ -46,6 +128,9 @@ document.addEventListener("keydown", event => {
   } else if (shortcut && !isAccent && !shortcut.closest("[hidden]")) {
     event.preventDefault();
     shortcut.click();
+  } else if (isShortcut && !isAccent && event.code === "KeyU") {
+    event.preventDefault();
+    tell("#notice", NO_UNDO);
   }
 });
 
@@ -74,14 +159,13 @@ function countSelected() {
   if (one("#selected")) one("#selected").value = all("[form=group]:checked").length;
 }
 
-function showConfirmation() {
-  const saved = JSON.parse(sessionStorage.saved ?? "null");
-  sessionStorage.removeItem("saved");
-  if (!saved) return;
+function showConfirmation(saved, from) {
   one("#saved").hidden = false;
-  one("#saved").dataset.from = saved.from;
+  one("#saved").dataset.from = from;
   one("#saved span").textContent = saved.message;
-  Object.assign(one("#saved button"), { value: saved.undo, hidden: !saved.undo, textContent: saved.isUndo ? "Redo" : "Undo" });
+  const button = one("#saved button");
+  Object.assign(button, { value: saved.undo, hidden: !saved.undo, textContent: saved.is_undone ? "Redo" : "Undo" });
+  if (!saved.is_undone) Object.assign(button, { title: "Alt+U" }).dataset.key = "KeyU";
 }
 
 // A group can have hundreds of answers, so each is loaded when it is about to scroll into view.
@@ -94,8 +178,7 @@ function loadAnswers(entries, observer) {
   });
 }
 
-document.addEventListener("DOMContentLoaded", () => {
-  showConfirmation();
+function prepare() {
   drafts.restore();
   countSelected();
   const observer = new IntersectionObserver(loadAnswers, { rootMargin: "600px" });
@@ -103,6 +186,12 @@ document.addEventListener("DOMContentLoaded", () => {
   const first = one(".needed input, [data-focus]") ?? one(".panel input:not([type=hidden])");
   first?.focus();
   first?.select?.();
+}
+
+document.addEventListener("DOMContentLoaded", prepare);
+window.addEventListener("popstate", () => {
+  drafts.isFollowingLink = true;
+  location.reload();
 });
 
 // The Back button may restore a page as it was while its form was being saved.
