@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
 from labsupport.checks import answer_files
+from labsupport.checks.exercise import Exercise
 from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled, Pristine
@@ -24,6 +25,7 @@ from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal
 from labsupport.grading.reasons import about, joined
 from labsupport.lessons.catalogue import name_of
+from labsupport.questions.question import Question, is_written
 
 T = TypeVar("T")
 BATCH_SIZE = 8  # A grading process is asked to read this many submitted files per request.
@@ -47,7 +49,7 @@ class Notebook:
         exercises: For each exercise, the code that must run and the code that the learner wrote.
         not_graded: How many more versions the learner submitted than are graded.
         file_digest: The SHA-256 of the notebook alone. Earlier releases stored their verdicts under this digest.
-        written_answers: Its answers to the lesson's questions in prose.
+        written_answers: Its answers to the lesson's questions in prose, each with the cells that the learner added.
     """
 
     hand_in: HandIn
@@ -69,6 +71,11 @@ class Notebook:
     def begun(self) -> int:
         """The number of exercises that have an answer."""
         return sum(one.has_work for one in self.exercises)
+
+    def written_answer(self, exercise: Exercise) -> WrittenAnswer | None:
+        """Return the answer to an exercise if that is a written question, and otherwise None."""
+        cell = exercise.cell if isinstance(exercise, Question) and is_written(exercise) else None
+        return next((one for one in self.written_answers if one.cell == cell), None)
 
 
 class Refused(NamedTuple):
@@ -170,7 +177,7 @@ def _notebook(work: linking.Work) -> Notebook:
         parsed.warnings,
         parsed.exercises,
         file_digest=parsed.digest,
-        written_answers=parsed.written_answers,
+        written_answers=tuple(one.with_added(parsed.added_cells) for one in parsed.written_answers),
     )
 
 

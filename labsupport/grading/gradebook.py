@@ -467,6 +467,8 @@ class Gradebook:
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
             if answer.has_other_tests:
                 mark = dataclasses.replace(mark, has_other_tests=True)
+            if written := one.written_answer(exercise):
+                mark = dataclasses.replace(mark, written=written)
             if isinstance(one, Carried):
                 verdict = dataclasses.replace(verdict, misconception=one.misconceptions.get(exercise.id, ""))
                 mark = dataclasses.replace(mark, verdict=verdict, carried=one.earned[exercise.id])

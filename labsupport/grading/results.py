@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from labsupport import formats
 from labsupport.checks.exercise import Exercise, Lesson, total_points
 from labsupport.grading.assembly.similarity import Group
+from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.intake.instructor import Adjustment, Lapsed
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn
@@ -64,6 +65,7 @@ class Mark:
         is_waived: Whether the exercise does not count, because the learner's release lacked it.
         carried: The points that it earned in the results of an earlier release, which kept no test cases.
         has_other_tests: Whether the learner's notebook has other tests for this question than the instructor's.
+        written: The answer to a written question, even a blank one. Its `digest` says whether two are the same.
     """
 
     exercise: Exercise
@@ -76,6 +78,7 @@ class Mark:
     is_waived: bool = False
     carried: float = 0.0
     has_other_tests: bool = False
+    written: WrittenAnswer | None = None
 
     @property
     def is_by_hand(self) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import json
 import re
@@ -22,6 +23,7 @@ NEXT_LABEL = r"^(?:\*\*)?Next:(?:\*\*)? "
 LESSON_LINK = r"\[[^\]]+\]\((?:\.\./)?\d\d_[^)]*\.ipynb\)"
 NEXT_LINK = re.compile(rf"{NEXT_LABEL}({LESSON_LINK})", re.MULTILINE)
 NEXT_SENTENCE = re.compile(rf"{NEXT_LABEL}{LESSON_LINK}(?:\. *| *$| +(?=[A-Z]))", re.MULTILINE)
+NOTEBOOK_LINK = re.compile(r"\[([^\[\]]+)\]\([./\w-]+\.ipynb(?:#[^()\s]*)?\)")
 # These passages hold only if the lessons are taken by number. A pattern would also match an instructor's words.
 PREVIEWS = (
     " begins the full course",
@@ -104,6 +106,26 @@ def in_full_course(text: str) -> str:
     if re.fullmatch(r"[Ll]esson(?: |&nbsp;)\d+", text):
         return f"{text} of the full course"
     return f"{text} (full course)" if text[0].isdigit() else text
+
+
+def in_any_edition(markdown: str) -> str:
+    """Return a cell's text without the links and the directions that an edition may add, remove or reword."""
+    text = markdown
+    for passage in (*PREVIEWS, END, " of the full course", " (full course)"):
+        text = text.replace(passage, "")
+    for line in _added_lines():
+        text = line.sub("", text)
+    text = NEXT_LINK.sub(r"See also: \1", NEXT_SENTENCE.sub("", text))
+    return NOTEBOOK_LINK.sub(r"\1", text)
+
+
+@functools.cache
+def _added_lines() -> list[re.Pattern[str]]:
+    """Return patterns for the lines that an edition adds to a notebook's closing cell."""
+    visit = rf"{NOTEBOOK_LINK.pattern}(?:, exercises? (?:[T\d]+\.\d+(?:, | and )?)+)?"
+    lines = ["Next: {link}.", "**Next:** {link}.", PREPARED, HAND_IN]
+    patterns = [re.escape(line).replace(r"\{link\}", visit).replace(r"\{work\}", r"[\w ]+") for line in lines]
+    return [re.compile(f"^{pattern}$", re.MULTILINE) for pattern in patterns]
 
 
 def markdown_cell(cell_id: str, source: str) -> Cell:

@@ -1,6 +1,7 @@
-"""A blank written answer goes to the queue if a new or edited cell stands beside it. All cells are model-written."""
+"""A blank written answer goes to the queue if the learner added or edited any cell. All cells are model-written."""
 
 import json
+import re
 import shutil
 
 import nbformat
@@ -38,21 +39,24 @@ def edit(name, source):
     return lambda cells: next(one for one in cells if one.id == name).update(source=source)
 
 
+ALL = ["60.2", "60.3", "60.4"]
 # Each learner's edits, and the written questions that then need a mark. The last three cells are questions.
 LEARNERS = {
-    "code below": ([insert(code(f"# {MINE}"), "when")], ["60.2", "60.3"]),
-    "text above": ([insert(text(MINE), "why")], ["60.2"]),
-    "past an empty cell": ([insert(code(MINE), "why"), insert(code(" \n"), "why")], ["60.2"]),
-    "in the question": ([edit("question", f"{WHY}\n\n{MINE}")], ["60.2"]),
-    "over the question": ([edit("question", MINE)], ["60.2"]),
-    "code at the end": ([lambda cells: cells.append(code(MINE))], ["60.4"]),
+    "code below": ([insert(code(f"# {MINE}"), "when")], ALL),
+    "text above": ([insert(text(MINE), "why")], ALL),
+    "above the question": ([insert(text(MINE), "question")], ALL),
+    "above a code answer": ([edit("60-1", MAJORITY), insert(code(f"# {MINE}"), "60-1")], ALL),
+    "in the question": ([edit("question", f"{WHY}\n\n{MINE}")], ALL),
+    "over the question": ([edit("question", MINE)], ALL),
+    "code at the end": ([lambda cells: cells.append(code(MINE))], ALL),
+    "between two questions": ([edit("why", "First"), insert(text(MINE), "when")], ALL),
     "next answer": ([edit("when", f"When?\n{MINE}")], ["60.3"]),
-    "answer below": ([insert(text(MINE), "when")], ["60.2"]),
     "blank": ([], []),
     "empty cells": ([insert(code(""), "why"), insert(text("\n"), "when")], []),
-    "scratch elsewhere": ([insert(code("majority(9)"), "question")], []),
     "copy of the question": ([insert(text(WHY), "why")], []),
+    "other spacing": ([edit("question", f"{WHY} \r\n")], []),
     "code answer": ([edit("60-1", MAJORITY), lambda cells: cells.append(code(MAJORITY))], []),
+    "code answer in a new cell": ([insert(code(MAJORITY), "60-1")], []),
 }
 
 
@@ -83,9 +87,10 @@ def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp
     submit(tmp_path, course, {name: edits for name, (edits, _) in LEARNERS.items()})
     assert to_mark(grade(tmp_path, course, status=1)) == {name: queued for name, (_, queued) in LEARNERS.items()}
     with served(tmp_path / "out") as (url, _):
-        for name in (name for name, (_, queued) in LEARNERS.items() if queued):
-            page = request(f"{url}mark?learner={name.replace(' ', '+')}&assignment=60")[1]
-            assert MINE in Markup(page).striptags(), name
+        for name, (_, queued) in LEARNERS.items():
+            for question in queued:
+                page = request(f"{url}answer?learner={name.replace(' ', '+')}&assignment=60&exercise={question}")[1]
+                assert MINE in Markup(page).striptags(), name
 
 
 def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
@@ -94,7 +99,7 @@ def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
     submit(tmp_path, course, {"ada": [insert(cell, "why") for cell in cells]})
     grade(tmp_path, course, status=1)
     with served(tmp_path / "out") as (url, _):
-        page = request(f"{url}mark?learner=ada&assignment=60")[1]
+        page = request(f"{url}answer?learner=ada&assignment=60&exercise=60.2")[1]
     assert page.count('<img src="data:image/webp') == 2
     assert f"<p>{MINE}</p>" in page and "<pre>a\n  *b*</pre>" in page
 
@@ -117,23 +122,24 @@ def test_the_setup_cell_does_not_separate_a_question_from_its_placeholder(tmp_pa
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.1"], "ben": []}
 
 
-def test_a_question_that_was_reworded_after_the_handout_is_no_edit(course, tmp_path):
+def test_only_answers_with_the_same_added_cells_are_selected_together(course, tmp_path):
     handed_out = edit("question", "Why would a client wait before it retries?")
+    pointer = edit("why", "See above.")
     learners = {
-        "ada": [handed_out, edit("why", MINE)],
-        "ben": [handed_out],
-        "cy": [edit("question", f"Why would a client wait before it retries? {MINE}")],
-        "di": [],
+        "ada": [handed_out],
+        "ben": [handed_out, insert(code(""), "why")],
+        "cy": [pointer, insert(text(MINE), "why")],
+        "di": [pointer, insert(text("To save power."), "why")],
+        "ed": [pointer, insert(text(MINE), "why")],
     }
     submit(tmp_path, course, learners)
-    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ["60.2"], "ben": [], "cy": ["60.2"], "di": []}
-
-
-def test_a_warning_names_the_learner_whose_edit_counts_as_handed_out(course, tmp_path):
-    ticked = edit("question", f"{WHY}\n\n- [x] To spread the load")
-    submit(tmp_path, course, {"ada": [ticked, edit("why", MINE)], "ben": [ticked], "cy": []})
-    printed = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", course, status=1)
-    assert "left 60.2 blank, beside a cell that differs from yours: ben. " in printed
+    grade(tmp_path, course, status=1)
+    with served(tmp_path / "out") as (url, _):
+        pages = [
+            request(f"{url}exercise?assignment=60&exercise=60.2&learner={name}")[1] for name in ("ada", "cy", "di")
+        ]
+    selected = [re.findall(r" checked[^>]*>\s*<b>(\w+)", page) for page in pages]
+    assert selected == [["ada", "ben"], ["cy", "ed"], ["di"]]
 
 
 def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
@@ -146,11 +152,12 @@ def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
     ledger["rows"]["ada"]["60"] |= {"shown": "0 of 7", "exported": [[0, 7]]}
     (out / "record/ledger.json").write_text(json.dumps(ledger))
     printed = labsupport("grade", "--out", out)
-    assert "No mark has changed." in printed and "left 60.2 blank, but have a new or edited cell beside it" in printed
+    assert "No mark has changed." in printed and "left 60.2 blank, but added or edited other cells" in printed
     labsupport("grade", "--out", out, "--regrade", status=1)
+    marks = {"mark-60.2": "1.5", "mark-60.3": "0", "mark-60.4": "0"}
     with served(out) as (url, _):
         page = request(f"{url}mark?learner=ada&assignment=60")[1]
-        assert MINE in page and request(f"{url}mark", fields(page) | {"mark-60.2": "1.5"})[0] == 200
+        assert MINE in page and request(f"{url}mark", fields(page) | marks)[0] == 200
         request(f"{url}export", {})
     assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1.5
     assert MINE in (out / "learners" / "ada.html").read_text("utf-8")

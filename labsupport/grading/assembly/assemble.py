@@ -18,7 +18,6 @@ from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, parse, read
-from labsupport.grading.assembly.written_cells import Neighbor
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
 from labsupport.publish import conversion, starters
@@ -60,7 +59,6 @@ class Assembled:
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
         is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
         has_other_tests: Whether the notebook's test cell differs from the question's, which runs instead.
-        beside: The new or edited cells beside a written question. See `term.misplaced`.
     """
 
     exercise: str
@@ -83,7 +81,6 @@ class Assembled:
     is_begun: bool = False
     is_written: bool = False
     has_other_tests: bool = False
-    beside: tuple[Neighbor, ...] = ()
 
     @property
     def has_work(self) -> bool:

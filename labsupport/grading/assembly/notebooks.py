@@ -104,7 +104,7 @@ class Document(NamedTuple):
     Attributes:
         texts: The ID and the source of each Markdown cell.
         prose: Its Markdown and raw cells, with their text as the source, and the code that the instructor marks.
-        in_order: All its cells, for finding the neighbors of a written answer.
+        in_order: All its cells, for finding those that the learner added or edited.
     """
 
     cells: list[Cell]

@@ -3,48 +3,137 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterator, Sequence
+import hashlib
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from labsupport.grading.assembly.added_cells import ADDED_BY_EDITION, added_or_edited
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell, Document
-from labsupport.grading.assembly.written_cells import Neighbor, Shrinker, WrittenCell, written_cells
+from labsupport.grading.assembly.written_cells import AddedCell, Shrinker, WrittenCell, written_cells
 from labsupport.node.verdict import Outcome
-from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER, fenced
-from labsupport.publish.navigation import NEXT_CELL
-from labsupport.questions.question import BY_HAND, SETUP_CELL, Question, is_written
+from labsupport.publish.conversion import CODE_STUB, TEXT_STUB, WRITTEN_ANSWER
+from labsupport.questions.question import BY_HAND, Question, is_written
 
-MAX_LENGTH = 20_000
+MAX_LENGTH = 20_000  # This limits the characters of one answer, and those of one added cell.
+MAX_ADDED_CELLS = 200
+MAX_ADDED_LENGTH = 200_000
 CUT = "\n[The rest is in the submitted file.]"
-ADDED_BY_EDITION = (HANDED_OUT, NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start like this.
-MAX_NEIGHBORS = 10  # At most this many cells are read on each side of a question.
 BLANK = "the cell has not been filled in"
 NO_CELL = "its cell is missing; if the notebook predates this question, the mark EX waives it"
 
 
 class WrittenAnswer(NamedTuple):
-    """The ID of a question's cell, the question, and the learner's text, which is empty if none was found.
+    """A learner's answer to one question in prose.
 
-    `cells` has the same answer as the review shows it.
+    Attributes:
+        cell: The ID of the question's cell.
+        text: The learner's text, which is empty if none was found.
+        cells: The same answer as the review shows it.
+        position, last_position: The `AddedCell.position` of its first and its last cell, or None if it has no cell.
+        digest: Equal for two answers only if their cells, their pictures and the added cells are all equal.
+        added: The notebook's other added or edited cells. They are stored once, and `with_added` puts them here.
     """
 
     cell: str
     question: str
     text: str
     cells: tuple[WrittenCell, ...] = ()
+    position: int | None = None
+    last_position: int | None = None
+    digest: str = ""
+    added: tuple[AddedCell, ...] = ()
+
+    def with_added(self, added: Sequence[AddedCell]) -> WrittenAnswer:
+        """Return the answer with those of its notebook's added cells that are not its own."""
+        return self._replace(added=tuple(one for one in added if one.answer_to != self.cell))
+
+
+class _Part(NamedTuple):
+    """A submitted cell of an answer, and the same cell with only the learner's text."""
+
+    submitted: Cell
+    own: Cell
+
+
+def read_written(
+    pristine: Pristine, document: Document, code: Collection[str], shrinker: Shrinker
+) -> tuple[tuple[WrittenAnswer, ...], tuple[AddedCell, ...]]:
+    """Return a notebook's written answers and its added cells. Without a written question, both are empty.
+
+    Args:
+        code: The sources of the cells that answer the exercises with tests.
+    """
+    parts = _parts(pristine.prose, document.prose)
+    if not parts:
+        return (), ()
+    # Cells can be equal, so they are told apart by their identity.
+    filled = [cell for cell in document.in_order if cell.source.strip()]
+    positions = {id(cell): position for position, cell in enumerate(filled)}
+    questions = {id(part.submitted): pristine.prose[index].id for index, own in parts.items() for part in own}
+    changed = list(added_or_edited(pristine, filled, code))
+
+    answers = []
+    for index, own in parts.items():
+        answer = _answer(pristine.prose, index, own)
+        places = [positions[id(part.submitted)] for part in own if id(part.submitted) in positions]
+        first = min(places, default=None)
+        others = [cell for cell, _ in changed if questions.get(id(cell)) != answer.cell]
+        above = [cell for cell in others if positions[id(cell)] < (first or 0)]
+        digest = _digest(above, [part.own for part in own], others[len(above) :])
+        cells = shrinker.shrink(answer.cells)  # The answers get their pictures before the added cells do.
+        answers.append(
+            answer._replace(cells=cells, position=first, last_position=max(places, default=None), digest=digest)
+        )
+    return tuple(answers), tuple(_added(changed, positions, questions, shrinker))
+
+
+def _added(
+    changed: Sequence[tuple[Cell, str | None]],
+    positions: Mapping[int, int],
+    questions: Mapping[int, str],
+    shrinker: Shrinker,
+) -> Iterator[AddedCell]:
+    """Yield the added cells as they are stored. If they exceed a limit, the last one says where the rest is."""
+    room = MAX_ADDED_LENGTH
+    for count, (cell, original) in enumerate(changed):
+        position = positions[id(cell)]
+        if count == MAX_ADDED_CELLS or room < 0:
+            yield AddedCell(position, WrittenCell("raw", CUT.strip()))
+            return
+        shown, *cut = shrinker.shrink(written_cells([cell], MAX_LENGTH, CUT))
+        room -= len(shown.text)
+        if cut:
+            shown = shown._replace(text=shown.text + CUT)
+        yield AddedCell(position, shown, original, questions.get(id(cell), ""))
+
+
+def _digest(*groups: Sequence[Cell]) -> str:
+    """Return a hash of whole cells, including the text and the pictures that are too large to store."""
+    digest = hashlib.sha256()
+    for cells in groups:
+        for cell in (one for one in cells if one.source.strip()):
+            digest.update(repr((cell.kind, cell.source.strip(), sorted(cell.attachments))).encode())
+        digest.update(b"\n")
+    return digest.hexdigest()[:20]
 
 
 def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[WrittenAnswer, ...]:
-    """Return the answer to each question, given the text cells of the lesson and those of a submission.
+    """Return the answer to each question, given the text cells of the lesson and those of a submission."""
+    return tuple(_answer(given, index, own) for index, own in _parts(given, submitted).items())
+
+
+def _parts(given: Sequence[Cell], submitted: Sequence[Cell]) -> dict[int, list[_Part]]:
+    """Return the cells of each answer, by the index of its question in `given`.
 
     An answer is the text in the question's cell, and in any cells that the learner added below it or in its place.
     """
-    texts: dict[int, list[Cell]] = {index: [] for index, cell in enumerate(given) if WRITTEN_ANSWER in cell.tags}
-    if not texts:
-        return ()
+    parts: dict[int, list[_Part]] = {index: [] for index, cell in enumerate(given) if WRITTEN_ANSWER in cell.tags}
+    if not parts:
+        return {}
     by_id = {cell.id: index for index, cell in enumerate(given)}
     # Some editors replace the cells' IDs.
-    by_source = {cell.source: index for index, cell in enumerate(given) if index not in texts}
+    by_source = {cell.source: index for index, cell in enumerate(given) if index not in parts}
     present = {by_id.get(cell.id) for cell in submitted}
     position = -1
     for cell in submitted:
@@ -53,75 +142,32 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
             position = known
         elif cell.id.startswith(ADDED_BY_EDITION):
             continue
-        elif position + 1 in texts and position + 1 not in present:
+        elif position + 1 in parts and position + 1 not in present:
             position += 1
-        if position in texts and cell.source != given[position].source:
-            own = cell.source.removeprefix(_prompt(given[position]))
-            texts[position].append(dataclasses.replace(cell, source=own.replace(TEXT_STUB, "").strip()))
-    return tuple(_answer(given[index].id, _question(given, index), own) for index, own in texts.items())
+        if position in parts:
+            own = "" if cell.source == given[position].source else cell.source.removeprefix(_prompt(given[position]))
+            parts[position].append(_Part(cell, dataclasses.replace(cell, source=own.replace(TEXT_STUB, "").strip())))
+    return parts
 
 
-def to_mark(
-    pristine: Pristine, document: Document, tested: Sequence[Assembled], shrinker: Shrinker
-) -> Iterator[Assembled]:
+def to_mark(pristine: Pristine, document: Document, answers: Sequence[WrittenAnswer]) -> Iterator[Assembled]:
     """Yield the written answers that earn points. Only an untouched placeholder can get 0 without the instructor.
 
-    Args:
-        tested: The notebook's answers to the questions with tests.
+    `term.misplaced` sends even that to the instructor, if the notebook has an added cell.
     """
-    submitted = document.prose
-    texts = {one.cell: one.text for one in written_answers(pristine.prose, submitted)}
-    present = {cell.id for cell in submitted}
+    texts = {one.cell: one.text for one in answers}
+    present = {cell.id for cell in document.prose}
     placeholders = {cell.id for cell in pristine.prose if TEXT_STUB in cell.source or CODE_STUB in cell.source}
     for one in pristine.lesson.exercises:
         if not (isinstance(one, Question) and is_written(one)):
             continue
-        cells = _beside(one.cell, pristine, document.in_order, [answer.code for answer in tested])
-        shown = [(cell.id, each) for cell in cells for each in written_cells([cell], MAX_LENGTH, CUT)]
         if text := texts.get(one.cell):
-            beside = tuple(Neighbor(name, cell._replace(pictures=())) for name, cell in shown)
-            yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True, beside=beside)
+            yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True)
         elif one.cell in present & placeholders:
-            beside = tuple(Neighbor(name, *shrinker.shrink([cell])) for name, cell in shown)
-            yield Assembled(one.id, missing=BLANK, beside=beside)
+            yield Assembled(one.id, missing=BLANK)
         else:
             problems = () if one.cell in present else (NO_CELL,)
             yield Assembled(one.id, missing=BY_HAND, outcome=Outcome.UNKNOWN, problems=problems)
-
-
-def _beside(name: str, pristine: Pristine, cells: Sequence[Cell], answers: Collection[str]) -> tuple[Cell, ...]:
-    """Return the new and edited cells on both sides of a question's cell, up to the nearest cell of the lesson.
-
-    Empty cells and other questions' answers are left out. `answers` is the code of the questions with tests.
-    """
-    cells = [cell for cell in cells if cell.source.strip() and not cell.id.startswith(ADDED_BY_EDITION)]
-    place = next((index for index, cell in enumerate(cells) if cell.id == name), None)
-    if place is None:
-        return ()
-    given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
-    marked = {one.cell for one in pristine.lesson.exercises if isinstance(one, Question) and is_written(one)}
-    unchanged = {cell.source.strip() for cell in given.values()}
-    setup = SETUP_CELL.format(number=pristine.lesson.number)  # It can stand between a question and its placeholder.
-
-    def walk(side: Sequence[Cell], is_above: bool) -> list[Cell]:
-        found: list[Cell] = []
-        for cell in side[:MAX_NEIGHBORS]:
-            tags = given[cell.id].tags if cell.id in given else frozenset()
-            is_answer = cell.kind == "code" and any(f"\n{cell.source.strip()}\n" in f"\n{code}\n" for code in answers)
-            if not (is_answer or tags & {"exercise", "check", WRITTEN_ANSWER} or cell.source.strip() in unchanged):
-                found.append(dataclasses.replace(cell, source=cell.source.strip()))
-            if is_above and cell.id in marked:  # The instructor reads the text below that cell as its answer.
-                return [one for one in found if one.kind == "code"]
-            if cell.id in given and cell.id != setup:
-                break
-        return found
-
-    return (*reversed(walk(cells[:place][::-1], is_above=True)), *walk(cells[place + 1 :], is_above=False))
-
-
-def as_text(cells: Sequence[WrittenCell]) -> str:
-    """Return cells as the Markdown of one answer."""
-    return _joined([fenced(cell.text, "python") if cell.kind == "code" else cell.text for cell in cells])
 
 
 def _prompt(cell: Cell) -> str:
@@ -134,9 +180,10 @@ def _question(given: Sequence[Cell], index: int) -> str:
     return _prompt(given[index]).strip() or above.strip().rpartition("\n\n")[2]
 
 
-def _answer(cell: str, question: str, own: Sequence[Cell]) -> WrittenAnswer:
+def _answer(given: Sequence[Cell], index: int, parts: Sequence[_Part]) -> WrittenAnswer:
+    own = [part.own for part in parts]
     text = _joined([one.source for one in own])
-    return WrittenAnswer(cell, question, text, tuple(written_cells(own, MAX_LENGTH, CUT)))
+    return WrittenAnswer(given[index].id, _question(given, index), text, tuple(written_cells(own, MAX_LENGTH, CUT)))
 
 
 def _joined(texts: Sequence[str]) -> str:

@@ -43,11 +43,19 @@ class WrittenCell(NamedTuple):
     pictures: tuple[Picture, ...] = ()
 
 
-class Neighbor(NamedTuple):
-    """The ID and the contents of a new or edited cell beside a written question."""
+class AddedCell(NamedTuple):
+    """A cell that the learner added or edited.
 
-    id: str
+    Attributes:
+        position: Its index among the submitted cells that are not empty.
+        original: Its text in the lesson if it was edited, and None if it is new.
+        answer_to: The ID of the question's cell whose answer it continues, or an empty string.
+    """
+
+    position: int
     cell: WrittenCell
+    original: str | None = None
+    answer_to: str = ""
 
 
 def written_cells(cells: Iterable[Cell], max_length: int, cut: str) -> Iterator[WrittenCell]:
@@ -83,17 +91,20 @@ class Shrinker:
         self._pictures_left = MAX_PICTURES
         self._pixels_left = MAX_TOTAL_PIXELS
         self._characters_left = MAX_CHARACTERS
+        self._copies: dict[str, str] = {}  # A cell below an answer is also one of the notebook's added cells.
 
     def shrink(self, cells: Iterable[WrittenCell]) -> tuple[WrittenCell, ...]:
         """Return the cells with small pictures."""
         return tuple(cell._replace(pictures=tuple(map(self._picture, cell.pictures))) for cell in cells)
 
     def _picture(self, picture: Picture) -> Picture:
-        self._pictures_left -= 1
-        data = ""
-        # Pillow raises many kinds of error, and none of them may cost the learner the notebook.
-        with contextlib.suppress(Exception):
-            data = self._as_webp(picture.data) if self._pictures_left >= 0 else ""
+        if picture.data not in self._copies:
+            self._pictures_left -= 1
+            self._copies[picture.data] = ""
+            # Pillow raises many kinds of error, and none of them may cost the learner the notebook.
+            with contextlib.suppress(Exception):
+                self._copies[picture.data] = self._as_webp(picture.data) if self._pictures_left >= 0 else ""
+        data = self._copies[picture.data]
         if len(data) > self._characters_left:
             data = ""
         self._characters_left -= len(data)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.assembly.written import WrittenAnswer
+from labsupport.grading.assembly.written_cells import AddedCell
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,6 +43,7 @@ class ParsedNotebook:
         is_python_file: Whether it is a Python file. `intake.linking` then adds the code that imports its answers.
         written: The files that the notebook writes with ``%%writefile``, if an answer is in one of them.
         written_answers: Its answers to the lesson's questions in prose.
+        added_cells: The cells that the learner added or edited, if the lesson has such a question.
     """
 
     name: str
@@ -54,6 +56,7 @@ class ParsedNotebook:
     is_python_file: bool = False
     written: dict[str, str] = dataclasses.field(default_factory=dict)
     written_answers: tuple[WrittenAnswer, ...] = ()
+    added_cells: tuple[AddedCell, ...] = ()
 
 
 class Refusal(NamedTuple):

@@ -24,6 +24,7 @@ from markupsafe import Markup
 from labsupport.environment.program_cache import user_cache
 from labsupport.files import write_atomically
 from labsupport.grading import records
+from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reports import summary, tables
 from labsupport.grading.reports.stamps import Stamps
@@ -178,6 +179,16 @@ def _prose_markup(text: str) -> Markup:
     return Markup(prose(text))  # `prose` escapes the text itself.
 
 
+def _written_markup(answer: WrittenAnswer) -> Markup:
+    """Return a written answer with the cells that the learner added."""
+    # Most courses have no written question, and need not load the libraries for Markdown.
+    from labsupport.grading.reports import prose, written_answer
+
+    template = environment().get_template("written_answer.html")
+    entries = list(written_answer.entries(answer))
+    return Markup(template.render(answer=answer, own_cells=prose.answer(answer.cells), entries=entries))
+
+
 def _points(value: float) -> str:
     return f"{round(value, 2):g}"
 
@@ -216,6 +227,7 @@ def environment() -> jinja2.Environment:
         prose=_prose_markup,
         seed_of=seed_of,
         stage_points=_stage_points,
+        written=_written_markup,
     )
     templates.globals["style"] = Markup(Path(__file__).with_suffix(".css").read_text("utf-8"))
     return templates

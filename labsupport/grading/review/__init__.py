@@ -8,7 +8,6 @@ undoing it leaves no trace.
     server    admits requests, and routes them
     views     renders the pages
     listings  renders code and statements
-    prose     renders a written answer
     items     selects one learner's assignment, and the queue
     groups    sorts an exercise's answers by mistake
     forms     turns a submitted form into edits of lines

@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Exercise
+from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.results import Mark
@@ -140,11 +141,19 @@ def _earned(answer: Answer) -> int:
 
 
 def _mistake(answer: Answer) -> tuple[str, str, str]:
-    # Different pictures are often pasted under the same name, so the same text does not make such answers identical.
-    has_picture = "![" in answer.mark.code or "<img" in answer.mark.code
-    if answer.mark.is_by_hand and (has_picture or not answer.mark.code):
-        return answer.mark.verdict.summary, answer.item.owner.name, ""
-    return answer.mark.verdict.summary, answer.mark.verdict.got, answer.mark.code
+    mark = answer.mark
+    if not mark.is_by_hand:
+        return mark.verdict.summary, mark.verdict.got, mark.code
+    written = mark.written
+    if written is None or written.position is None or _names_picture(written):
+        return mark.verdict.summary, answer.item.owner.name, ""
+    return mark.verdict.summary, "", f"{written.text}\n{written.digest}"
+
+
+def _names_picture(written: WrittenAnswer) -> bool:
+    """Return whether the learner's text has a picture. It may be a separate file, so equal texts prove nothing."""
+    pairs = [(written.text, ""), *((one.cell.text, one.original or "") for one in written.added)]
+    return any(text.count(start) > original.count(start) for text, original in pairs for start in ("![", "<img"))
 
 
 def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:

@@ -8,17 +8,15 @@ from labsupport.errors import LearnerError
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.assembly.written import WrittenAnswer
-from labsupport.grading.assembly.written_cells import WrittenCell
 from labsupport.grading.collect import Notebook
 from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.intake.instructor import Lapsed
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason, kind_of
-from labsupport.grading.results import HoldReason, Mark
+from labsupport.grading.results import HoldReason
 from labsupport.grading.review.desk import Desk, scopes
 from labsupport.grading.term.submitted import short_hash
 from labsupport.node.verdict import Verdict
-from labsupport.questions.question import Question
 
 AWARD_COLUMNS = ("mark", "points", "comment")
 # A new mark counts as the consent that these waiting marks need. See `term.ledger`.
@@ -116,31 +114,24 @@ class Item:
         """Return which notebook of an archive an entry of `files` stands for, or "" if it is no archive."""
         return next((one.name for one in self._notebooks if one.hand_in.id == file.id and one.name != file.name), "")
 
-    def written_cells(self, mark: Mark) -> tuple[WrittenCell, ...]:
-        """Return the cells of the written answer that a mark is for."""
-        cell = mark.exercise.cell if isinstance(mark.exercise, Question) else ""
-        answers = (one for notebook, _ in self._counted(mark.exercise.id) for one in notebook.written_answers)
-        found = (_cells(one) for one in answers if (one.cell, one.text) == (cell, mark.code))
-        return next(found, (WrittenCell("markdown", mark.code),))
-
-    def written_answers(self) -> list[tuple[str, dict[tuple[WrittenCell, ...], HandIn]]]:
+    def written_answers(self) -> list[tuple[str, list[tuple[WrittenAnswer, HandIn]]]]:
         """Return each question in prose, with the learner's different answers and the first file that has each.
 
         All versions are read, because only the code decides which one counts. A question with points is left
         out if its mark already shows the only answer.
         """
-        questions: dict[tuple[str, str], tuple[str, dict[tuple[WrittenCell, ...], HandIn]]] = {}
+        questions: dict[tuple[str, str], tuple[str, dict[str, tuple[WrittenAnswer, HandIn]]]] = {}
         for notebook in self._notebooks:
             for answer in notebook.written_answers:
                 _, files = questions.setdefault((notebook.lesson, answer.cell), (answer.question, {}))
-                if answer.text:
-                    files.setdefault(_cells(answer), notebook.hand_in)
+                if answer.text or answer.added:
+                    files.setdefault(answer.digest, (answer, notebook.hand_in))
         for mark in self.paper.marks if self.paper else ():
-            if isinstance(mark.exercise, Question):
-                key = (mark.exercise.id.partition(".")[0], mark.exercise.cell)
-                if key in questions and questions[key][1].keys() <= {self.written_cells(mark)}:
+            if mark.written:
+                key = (mark.exercise.id.partition(".")[0], mark.written.cell)
+                if key in questions and questions[key][1].keys() <= {mark.written.digest}:
                     del questions[key]
-        return list(questions.values())
+        return [(question, list(files.values())) for question, files in questions.values()]
 
     def typed_mark(self, scope: str) -> str:
         """Return the text in an exercise's field for the mark."""
@@ -177,11 +168,6 @@ class Item:
         is_identified = not any(file.doubt for file in self.files)
         column = list(self._desk.assignments).index(self.assignment.name)
         return is_identified, not self.files, column, self._desk.ranks[self.owner.name]
-
-
-def _cells(answer: WrittenAnswer) -> tuple[WrittenCell, ...]:
-    """Return an answer's cells. A text that was found outside them counts as one Markdown cell."""
-    return answer.cells or (WrittenCell("markdown", answer.text),)
 
 
 def _submitter(file: HandIn) -> str:

@@ -9,20 +9,16 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import pygments
 from markdown_it import MarkdownIt
 from markupsafe import Markup, escape
-from pygments.formatters.html import HtmlFormatter
-from pygments.lexers.python import PythonLexer
 
 from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.reports.highlighting import numbered
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion
 from labsupport.questions.question import call_in, ends_at, is_written
 
-MAX_HIGHLIGHTED = 30_000  # Longer code is shown plain, because the lexer is slow.
-MAX_HANGING_INDENT = 24
 LEADING_BLANK_LINES = re.compile(r"\A(?:[ \t]*\n)+")
 
 
@@ -43,20 +39,6 @@ def cells(code: str, parts: Sequence[Part]) -> list[str]:
             found.append(LEADING_BLANK_LINES.sub("", text))  # IPython does not count these lines.
             rest = rest[len(text) + 2 :]
     return [code] if rest else found
-
-
-@functools.lru_cache(maxsize=64)
-def numbered(code: str) -> Markup:
-    """Return highlighted code with one element per line. The rest of a wrapped line is indented below its start."""
-    code = re.sub(r"\r\n?", "\n", code).rstrip("\n")
-    if len(code) > MAX_HIGHLIGHTED:
-        markup = str(escape(code))
-    else:
-        markup = pygments.highlight(code, PythonLexer(stripnl=False), HtmlFormatter(nowrap=True, classprefix="py-"))
-    indents = [min(len(line) - len(line.lstrip(" ")), MAX_HANGING_INDENT) for line in code.split("\n")]
-    lines = zip(indents, markup.split("\n"), strict=False)
-    body = "".join(f'<span class="line" style="--indent:{indent}">{line}\n</span>' for indent, line in lines)
-    return Markup(f'<pre class="code">{body}</pre>')
 
 
 @functools.cache

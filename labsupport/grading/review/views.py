@@ -15,10 +15,10 @@ from labsupport.grading import records
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.reasons import Kind, Reader, kind_of, worded
-from labsupport.grading.reports import imports, pages
+from labsupport.grading.reports import imports, pages, prose
 from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Export, Mark
-from labsupport.grading.review import forms, groups, items, listings, prose
+from labsupport.grading.review import forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
@@ -202,7 +202,6 @@ def _environment() -> jinja2.Environment:
         "stops_early": stops_early,
         "cells": listings.cells,
         "numbered": listings.numbered,
-        "written": prose.answer,
         "markdown": prose.markdown,
     }
     environment.filters = {**environment.filters, **own}

@@ -4,6 +4,7 @@ import html
 import re
 
 from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.reports import highlighting
 from labsupport.grading.review import listings
 from labsupport.lessons import catalogue
 
@@ -19,7 +20,7 @@ def test_each_cell_is_numbered_from_its_own_first_line():
 
 
 def test_highlighting_keeps_each_line_and_escapes_it():
-    for padding in ("", "#" * listings.MAX_HIGHLIGHTED):
+    for padding in ("", "#" * highlighting.MAX_HIGHLIGHTED):
         source = ["", 'text = """<i>', "", '    """ \x0c', f"x = 1  {padding}"]
         shown = [line.partition(">")[2] for line in lines(str(listings.numbered("\r\n".join(source))))]
         assert shown == [f"{line}\n" for line in source]

@@ -12,7 +12,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_raw_cell
 from PIL import Image
 
 from labsupport.grading.assembly import notebooks, written, written_cells
-from labsupport.grading.review import prose
+from labsupport.grading.reports import prose
 from labsupport.publish.conversion import TEXT_STUB, WRITTEN_ANSWER
 
 QUESTION = {"id": "why", "metadata": {"tags": [WRITTEN_ANSWER]}}
@@ -168,7 +168,7 @@ def test_a_picture_that_cannot_be_shown_is_named(attachments):
 )
 def test_a_picture_beyond_a_limit_is_named(limit, value, left, monkeypatch):
     monkeypatch.setattr(written_cells, f"MAX_{limit}", value)
-    shown = Shown(*(pasted(picture()) for _ in range(3)))
+    shown = Shown(*(pasted(picture(color)) for color in ("red", "green", "blue")))
     assert (len(shown.pictures), shown.rendered.count("cannot be shown")) == (left, 3 - left)
 
 

@@ -84,8 +84,8 @@ def test_a_written_answer_is_shown_and_neither_runs_nor_loads_anything(url, has_
             if (shots := os.environ.get("LAB_SCREENSHOTS")) and has_policy:
                 page.screenshot(path=Path(shots, f"written-{name.partition('?')[0]}.png"))
             page.evaluate("scrollTo(0, document.body.scrollHeight)")
-            expect(page.locator(".prose img")).to_have_count(count, timeout=WAIT_MS)
-            for answer in page.locator(".prose:has(img)").all():
+            expect(page.locator(".written-answer > .prose img")).to_have_count(count, timeout=WAIT_MS)
+            for answer in page.locator(".written-answer > .prose:has(img)").all():
                 assert answer.locator("img").evaluate("img => img.decode().then(() => img.naturalWidth)") == 1600
                 assert answer.locator("td").all_inner_texts() == ["5", "3"]
                 assert f"<script>{SCRIPT}</script>" in answer.inner_text()
@@ -93,5 +93,5 @@ def test_a_written_answer_is_shown_and_neither_runs_nor_loads_anything(url, has_
             assert not page.locator(".prose :is(a, script, svg, link, meta)").count()
             assert page.evaluate("[window.hasRun, document.body.scrollWidth <= innerWidth]") == [None, True]
         assert page.locator("[form=group]:checked").count() == 1
-        assert len({one.get_attribute("src") for one in page.locator(".prose img").all()}) == 3
+        assert len({one.get_attribute("src") for one in page.locator(".written-answer > .prose img").all()}) == 3
     assert outside == []

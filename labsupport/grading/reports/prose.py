@@ -10,7 +10,7 @@ import functools
 import re
 import secrets
 import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from markdown_it import MarkdownIt
@@ -18,7 +18,7 @@ from markdown_it.token import Token
 from markupsafe import Markup, escape
 
 from labsupport.grading.assembly.written_cells import ATTACHMENT, WrittenCell
-from labsupport.grading.review import listings
+from labsupport.grading.reports.highlighting import numbered
 
 IN_PARAGRAPH = r"(?:(?!\n[ \t]*\n).){1,2000}?"
 # Code and escaped characters are matched too, so that a dollar sign in them starts no formula.
@@ -49,15 +49,19 @@ def answer(cells: Sequence[WrittenCell]) -> Markup:
 
 def _cell(cell: WrittenCell) -> Markup:
     if cell.kind == "code":
-        return listings.numbered(cell.text)
+        return numbered(cell.text)
     if cell.kind != "markdown":
         return Markup("<pre>{}</pre>").format(cell.text)
-    pictures = {urllib.parse.unquote(name): data for name, data in cell.pictures}
+    attached = {urllib.parse.unquote(name): data for name, data in cell.pictures}
     placed: set[str] = set()
-    html = markdown(cell.text, pictures=pictures, placed=placed)
+    html = markdown(cell.text, pictures=attached, placed=placed)
     # An <img> tag stays text, so its picture follows the cell.
-    others = [_picture(name, data) for name, data in pictures.items() if name not in placed]
-    return html + Markup().join(map(Markup("<p>{}</p>").format, others))
+    return html + pictures((name, data) for name, data in attached.items() if name not in placed)
+
+
+def pictures(named: Iterable[tuple[str, str]]) -> Markup:
+    """Return a paragraph for each pair of a picture's name and its data."""
+    return Markup().join(Markup("<p>{}</p>").format(_picture(name, data)) for name, data in named)
 
 
 def markdown(text: str, **env: object) -> Markup:

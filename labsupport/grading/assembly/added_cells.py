@@ -1,0 +1,71 @@
+"""Find the cells that a learner added to a notebook or edited. Any of them may be part of a written answer.
+
+Nothing here guesses which question a cell belongs to. The review shows all of them beside each written answer.
+"""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Collection, Iterator, Sequence
+
+from labsupport import statements
+from labsupport.grading.assembly.assemble import Assembled, Pristine
+from labsupport.grading.assembly.notebooks import MAX_CELL_LENGTH, Cell
+from labsupport.publish import navigation, term
+from labsupport.publish.conversion import HANDED_OUT, WRITTEN_ANSWER
+
+ADDED_BY_EDITION = (HANDED_OUT, navigation.NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start so.
+
+
+def code_answers(pristine: Pristine, recognized: Sequence[Cell], tested: Sequence[Assembled]) -> set[str]:
+    """Return the sources of the cells that answer the exercises with tests.
+
+    Those are the exercises' own cells, and any other cell of an answer that defines what its exercise asks for.
+
+    Args:
+        recognized: The submitted code cells, with the IDs that they have in the lesson.
+    """
+    sources = set()
+    for given in (cell for cell in pristine.cells if "exercise" in cell.tags):
+        # A copy of the cell has the same name, but may be a scratch cell.
+        own = [cell for cell in recognized if cell.id == given.id]
+        own = own or [cell for cell in recognized if cell.name == given.id]
+        sources |= {cell.source for cell in own}
+    for answer in tested:
+        for cell in recognized:
+            is_part = cell.source.strip("\n") in answer.code
+            if is_part and statements.bound(cell.source) & set(answer.takes):
+                sources.add(cell.source)
+    return sources
+
+
+def added_or_edited(
+    pristine: Pristine, submitted: Sequence[Cell], code: Collection[str]
+) -> Iterator[tuple[Cell, str | None]]:
+    """Yield each such cell, with its text in the lesson if it has one. The questions' own cells are left out.
+
+    Args:
+        code: The result of `code_answers`.
+    """
+    given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
+    # A cell is recognized by its text, because some editors replace the cells' IDs.
+    unchanged = {_words(cell) for cell in given.values()}
+    times = collections.Counter(cell.id for cell in submitted)
+    for cell in submitted:
+        original = given.get(cell.id)
+        if original and WRITTEN_ANSWER in original.tags and times[cell.id] == 1:
+            continue
+        if cell.kind == "code" and cell.source in code:
+            continue
+        if not original and cell.id.startswith(ADDED_BY_EDITION):
+            continue
+        if (words := _words(cell)) and words not in unchanged:
+            yield cell, original.source if original else None
+
+
+def _words(cell: Cell) -> str:
+    """Return a cell's text without what an editor or an edition may change: its spacing and its directions."""
+    text = cell.source
+    if cell.kind == "markdown" and len(text) <= MAX_CELL_LENGTH:
+        text = navigation.in_any_edition(term.OPTIONAL_DEPTH.sub("", text))
+    return " ".join(text.split())

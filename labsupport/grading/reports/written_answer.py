@@ -1,0 +1,82 @@
+"""Prepare a written answer and the learner's added cells for the template written_answer.html."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from markupsafe import Markup
+
+from labsupport.grading.assembly.written import WrittenAnswer
+from labsupport.grading.assembly.written_cells import AddedCell
+from labsupport.grading.reports import prose
+
+MAX_START = 120
+MAX_COMPARED_WORDS = 4000  # Comparing longer cells word by word could take seconds.
+WORD = re.compile(r"\s+|\w+|.")
+
+
+class Entry(NamedTuple):
+    """An added cell as it is shown.
+
+    Attributes:
+        label: What kind of cell it is, and where it stands.
+        start: The beginning of its text, which is visible while the cell is folded.
+    """
+
+    label: str
+    start: str
+    contents: Markup
+    is_open: bool
+
+
+def entries(answer: WrittenAnswer) -> Iterator[Entry]:
+    """Yield the added cells. Code is folded unless it touches the answer, and so is a part of another answer."""
+    for added in answer.added:
+        cell = added.cell
+        place = _place(added, answer)
+        kind = "code" if cell.kind == "code" else "text"
+        label = f"{'New' if added.original is None else 'Edited'} {kind}, {place}"
+        if added.answer_to:
+            label += ", also shown with another answer"
+        is_open = place.startswith("directly") or not (kind == "code" or added.answer_to)
+        yield Entry(label, " ".join(cell.text.split())[:MAX_START], _contents(added), is_open)
+
+
+def _place(added: AddedCell, answer: WrittenAnswer) -> str:
+    if answer.position is None or answer.last_position is None:
+        return f"cell {added.position + 1}"
+    if added.position < answer.position:
+        distance, side = answer.position - added.position, "above"
+    elif added.position > answer.last_position:
+        distance, side = added.position - answer.last_position, "below"
+    else:
+        return "directly between the answer's cells"
+    return f"directly {side}" if distance == 1 else f"{distance} cells {side}"
+
+
+def _contents(added: AddedCell) -> Markup:
+    """Return a new cell as the notebook showed it, and an edited one as its differences from the lesson's."""
+    if added.original is None:
+        return prose.answer([added.cell])
+    pictures = prose.pictures(added.cell.pictures)
+    differences = Markup().join(_differences(added.original, added.cell.text))
+    return Markup('<div class="prose"><pre class="edited">{}</pre>{}</div>').format(differences, pictures)
+
+
+def _differences(original: str, edited: str) -> Iterator[Markup]:
+    """Yield the edited text in pieces, with the removed and the inserted ones marked."""
+    old, new = WORD.findall(original), WORD.findall(edited)
+    if max(len(old), len(new)) > MAX_COMPARED_WORDS:
+        old, new = original.splitlines(keepends=True), edited.splitlines(keepends=True)
+    for change, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, old, new).get_opcodes():
+        removed, inserted = "".join(old[old_start:old_end]), "".join(new[new_start:new_end])
+        if change == "equal":
+            yield Markup.escape(inserted)
+            continue
+        if removed:
+            yield Markup("<del>{}</del>").format(removed)
+        if inserted:
+            yield Markup("<ins>{}</ins>").format(inserted)
