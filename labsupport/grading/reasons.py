@@ -61,6 +61,10 @@ PHRASES = {
         "delete or change your mark in changes.csv, or keep it with --accept LEARNER",
         "empty or change your mark, or select Accept to keep it",
     ),
+    "settle_loss": Phrase(
+        "if a spreadsheet has saved over that, restore it in the review; if you deleted it, pass --accept LEARNER",
+        "restore that, or select Accept if you deleted it",
+    ),
     "in_changes": Phrase(" in changes.csv", ""),
     "or_changes": Phrase(" or changes.csv", " or your decision"),
     "how_to_keep": Phrase("; to keep it, add {points:g} points in changes.csv", ""),
@@ -149,6 +153,7 @@ class Kind(enum.Enum):
         "{withdraw} if it is no longer needed"
     )
     OUTGROWN = "the answer to {scope} now earns {earned:g}, which is more than your mark of {mark:g}; {settle_mark}"
+    LOST = "{table} no longer has {what}, which you saved in the review; {settle_loss}"
     KEEP_LMS_MARK = "{conflict}{how_to_keep}"
 
 

@@ -37,6 +37,7 @@ class HoldReason(enum.Enum):
     OUTGROWN = "an answer now earns more than the instructor's mark"
     OVERWRITES = "it would replace a mark that was entered in the LMS"
     DEADLINE = "the LMS has another deadline"
+    LOST = "a value that the review wrote has vanished from changes.csv"
 
 
 class Hold(NamedTuple):

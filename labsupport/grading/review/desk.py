@@ -29,7 +29,7 @@ from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reports import imports
 from labsupport.grading.results import Learner, Paper, Results
 from labsupport.grading.review import listings
-from labsupport.grading.term import ledger
+from labsupport.grading.term import ledger, reviewed
 from labsupport.grading.term.downloads import Downloads
 from labsupport.grading.term.record import Term
 from labsupport.grading.term.submitted import short_hash
@@ -51,6 +51,7 @@ class Desk:
         folders, papers: The work and the marks by assignment and learner.
         verdicts: The verdicts on record.
         notices: The results of the last complete computation, for the lines that fit no learner.
+        losses: The values that the review has written, and that the table no longer has.
         work: Changes whenever the submissions on record do.
         exported: The results in the exported files, or None if those may be out of date.
         has_unexported: Whether a decision was stored since the last export.
@@ -79,10 +80,16 @@ class Desk:
         with locked(self.out, on_busy=refuse), disk_errors_explained("updating the results folder", self.out):
             if self._record_state != _states(self._inputs):
                 self._load()
-            elif self._table_state != (state := _states([self.table.path])):
-                self._apply(ChangesTable(self.table.path, self.term.policy), self.term.read_changes())
+            elif self._table_state != (state := self._states_of(self.table.path)):
+                before = self.term.reviewed.lines
+                self.term.reviewed = reviewed.Reviewed(self.out)
+                noted = _differing(before, self.term.reviewed.lines)
+                self._apply(ChangesTable(self.table.path, self.term.policy), self.term.read_changes(), noted)
                 self._table_state = state
             yield
+
+    def _states_of(self, table: Path) -> FileStates:
+        return _states([table, self.out / reviewed.FILE_NAME])
 
     def _load_course(self) -> None:
         self._course = grade.load_course(self.out, self._modules)
@@ -119,7 +126,7 @@ class Desk:
         with Downloads(self.out) as downloads, Pool(course.settings, 0) as pool:
             self.term = Term(self.out, Options(), course.lessons, stored, downloads)
             path = self.term.changes_path
-            self._table_state = _states([path])
+            self._table_state = self._states_of(path)
             self.table = ChangesTable(path, self.term.policy)
             self.term.add(())
             self._digests = downloads.digests()
@@ -185,7 +192,8 @@ class Desk:
                 )
 
     def _compute(self, names: Collection[str]) -> None:
-        found = self.term.preview(self.filed, self.verdicts, names)
+        self.losses = self.term.reviewed.losses(self.table, self.term.changes, self.assignments.values())
+        found = self.term.preview(self.filed, self.verdicts, names, reviewed.holds(self.losses, self.table.path))
         for name in names:
             self.papers[name] = {one.name: paper for one, paper in found.papers(self.assignments[name])}
         if len(names) == len(self.assignments):
@@ -195,7 +203,7 @@ class Desk:
         """Recompute the marks that the differences between `table` and the previous table affect."""
         old = self.table.lines
         new = table.lines
-        keys = {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}.union(renewed)
+        keys = _differing(old, new).union(renewed)
         affected = set()
         if changes.authors != self.term.changes.authors:
             state, self._record_state = self._record_state, None  # After an error, everything is read again.
@@ -209,6 +217,8 @@ class Desk:
         may_resolve = bool(self.notices.unresolved) and (bool(affected) or not keys <= new.keys())
         decided = [key for key in keys if {*old.get(key, ()), *new.get(key, ())} != {"belongs_to"}]
         touched = {instructor.split_scope(scope)[0] for _, scope in decided}
+        losses = [*self.losses, *self.term.reviewed.losses(table, self.term.changes, self.assignments.values())]
+        touched |= {instructor.split_scope(loss.key[1])[0] for loss in losses if loss.key in keys}
         affected |= {name for name, one in self.assignments.items() if may_resolve or touched & scopes(one)}
         self._compute(affected)
 
@@ -236,6 +246,7 @@ class Desk:
         renewed: Mapping[Key, Collection[str]],
         shown: Mapping[Key, tuple[str, Paper]],
         restored: Bindings,
+        noted: Mapping[Key, reviewed.Line | None] | None = None,
     ) -> None:
         """Store these lines, or raise `LearnerError` and store none.
 
@@ -244,6 +255,7 @@ class Desk:
                 been used before, for other work.
             shown: See `Term.renew`.
             restored: The `bindings` of lines that an undo brings back, or that are kept for new work.
+            noted: The records that an undo brings back, so that a value which was lost is lost again.
         """
         path = self.table.path
         before = {one: one.read_bytes() for one in (path, self.out / ledger.FILE_NAME)}
@@ -253,18 +265,25 @@ class Desk:
             raise LearnerError(f"{path.name} cannot hold the name {lost[0]!r}.", do="rename the file, and grade it")
         write_atomically(path, contents)
         state = _states([path])
+        record = self.term.reviewed
         try:
+            for key in lines:
+                record.note(key, self.table.lines.get(key, {}), table.lines.get(key, {}))
+            for key, line in (noted or {}).items():
+                record.put(key, line)
             if self.term.renew(changes, renewed, shown):
                 self._record_state = _states(self._inputs)
             self._rebind(restored)
             self._apply(table, changes, lines)
             self._bind_lateness(lines)
+            record.follow(lines, table, changes)
+            record.save()
         except (LearnerError, OSError):
             self._record_state = None
             for file, original in before.items():
                 write_atomically(file, original)
             raise
-        self._table_state = state
+        self._table_state = [*state, *_states([record.path])]
         self.has_unexported = True
 
     def _rebind(self, bound: Bindings) -> None:
@@ -321,6 +340,10 @@ class Desk:
 def scopes(assignment: Assignment) -> set[str]:
     """Return the values of the column lesson that affect an assignment."""
     return {"", assignment.name, *assignment.parts, *assignment.ids}
+
+
+def _differing(old: Mapping[Key, object], new: Mapping[Key, object]) -> set[Key]:
+    return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
 
 
 def _states(paths: Iterable[Path]) -> FileStates:

@@ -10,7 +10,6 @@ brings back exactly those values, and nothing that another save has changed.
 from __future__ import annotations
 
 import collections
-import typing
 import urllib.parse
 from collections.abc import Callable, Collection, Mapping
 from typing import NamedTuple
@@ -26,6 +25,7 @@ from labsupport.grading.results import Mark, Paper
 from labsupport.grading.review import groups, items, lms_forms
 from labsupport.grading.review.desk import Bindings, Desk
 from labsupport.grading.review.items import Item
+from labsupport.grading.term import reviewed
 from labsupport.grading.term.submitted import short_hash
 
 Form = Mapping[str, str]
@@ -62,11 +62,13 @@ class Saved(NamedTuple):
 
 
 class Reversal(NamedTuple):
-    """Replaces a line's cells, provided that they are still the `expected` ones."""
+    """Replaces a line's cells, provided that they are still the `expected` ones, and the record of them."""
 
-    key: tuple[str, ...]
+    learner: str
+    scope: str
     expected: dict[str, str]
     restored: dict[str, str]
+    noted: reviewed.Line | None
 
 
 class Undo(NamedTuple):
@@ -81,15 +83,26 @@ class Undo(NamedTuple):
 class Value(NamedTuple):
     """One cell of a line, as a page has shown it."""
 
-    key: tuple[str, ...]
+    learner: str
+    scope: str
     column: str
     text: str
 
 
-def undo_of(desk: Desk, restored: Mapping[Key, Cells], bound: Bindings, is_redo: bool = False) -> str:
-    """Return the value of a form that gives these lines the cells `restored`, for the work in `bound`."""
-    lines = tuple(Reversal(key, desk.table.lines.get(key, {}), cells) for key, cells in restored.items())
-    return records.dumps(Undo(desk.work, lines, bound, is_redo))
+class _Snapshot:
+    """Some lines as they are before an edit."""
+
+    def __init__(self, desk: Desk, keys: Collection[Key]) -> None:
+        self._desk = desk
+        self.cells = {key: dict(desk.table.lines.get(key, {})) for key in keys}
+        self._noted = {key: desk.term.reviewed.lines.get(key) for key in keys}
+        self._bound = desk.bindings(keys)
+
+    def undo(self, is_redo: bool = False) -> str:
+        """Return the value of the form that brings these lines back. Call this after the edit."""
+        present = self._desk.table.lines
+        lines = [Reversal(*key, present.get(key, {}), cells, self._noted[key]) for key, cells in self.cells.items()]
+        return records.dumps(Undo(self._desk.work, tuple(lines), self._bound, is_redo))
 
 
 class _Edits:
@@ -159,15 +172,14 @@ class _Edits:
         """Store the edits, and return their `Undo`. Without any edit, return an empty string."""
         if not self._lines:
             return ""
-        old = {key: dict(self._desk.table.lines.get(key, {})) for key in self._lines}
-        for key, cells in old.items():
+        before = _Snapshot(self._desk, self._lines)
+        for key, cells in before.cells.items():
             if "accept" in self._renewed[key]:  # An earlier consent would come back as an unused one.
                 cells.pop("accept", None)
-        bound = self._desk.bindings(old)
         inherited = self._desk.inherited({key: self._lines[key] for key in self._trimmed})
         renewed = {key: columns for key, columns in self._renewed.items() if key not in self._trimmed}
         self._desk.save(self._lines, renewed, self._shown, restored=self._kept | inherited)
-        return undo_of(self._desk, old, bound)
+        return before.undo()
 
 
 def _require_length(column: str, text: str) -> None:
@@ -186,9 +198,8 @@ def _queued(desk: Desk) -> Marks:
 
 def _marks_of(desk: Desk, keys: Collection[Key]) -> Marks:
     """Return the marks that these lines for whole assignments are about, however they spell the learner's name."""
-    lines = {key[:2] for key in keys}
     addressed = desk.term.changes.addressed.items()
-    return {(owner.name, scope) for (owner, scope), names in addressed for name in names if (name, scope) in lines}
+    return {(owner.name, scope) for (owner, scope), names in addressed for name in names if (name, scope) in keys}
 
 
 def _with_effects(desk: Desk, message: str, queued: Marks, accepted: Collection[tuple[str, str]] = ()) -> str:
@@ -345,16 +356,17 @@ def undo(desk: Desk, form: Form) -> Saved:
         asked = records.loads(Undo, form["undo"])
     except records.Malformed:
         raise Stale from None
-    expected = {_key(one.key): one.expected for one in asked.lines}
+    expected = {(one.learner, one.scope): one.expected for one in asked.lines}
     if asked.work != desk.work or any(desk.table.lines.get(key, {}) != cells for key, cells in expected.items()):
         raise Stale
-    bound = desk.bindings(expected)
+    before = _Snapshot(desk, expected)
     queued = _queued(desk)
-    lines = {_key(one.key): one.restored for one in asked.lines}
+    lines = {(one.learner, one.scope): one.restored for one in asked.lines}
     accepted = _marks_of(desk, [key for key, cells in expected.items() if "accept" in cells.keys() - lines[key].keys()])
-    desk.save(lines, renewed={}, shown={}, restored=asked.bound)
+    noted = {(one.learner, one.scope): one.noted for one in asked.lines}
+    desk.save(lines, renewed={}, shown={}, restored=asked.bound, noted=noted)
     message = "The save was made again." if asked.is_redo else "The save was undone."
-    reverse = undo_of(desk, expected, bound, is_redo=not asked.is_redo)
+    reverse = before.undo(is_redo=not asked.is_redo)
     return Saved(_with_effects(desk, message, queued, accepted), undo=reverse, is_undone=not asked.is_redo)
 
 
@@ -364,7 +376,7 @@ def remove(desk: Desk, form: Form) -> Saved:
         value = records.loads(Value, form["value"])
     except records.Malformed:
         raise Stale from None
-    key = _key(value.key)
+    key = (value.learner, value.scope)
     if desk.table.lines.get(key, {}).get(value.column) != value.text:
         raise Stale
     queued = _queued(desk)
@@ -372,12 +384,29 @@ def remove(desk: Desk, form: Form) -> Saved:
     edits = _Edits(desk)
     edits.remove(key, value.column)
     undo = edits.save()
-    message = f"Removed one decision on {key[0]}, {key[1] or 'all assignments'}."
+    message = f"Removed one decision on {value.learner}, {value.scope or 'all assignments'}."
     return Saved(_with_effects(desk, message, queued, accepted), undo=undo)
 
 
-def _key(stored: tuple[str, ...]) -> Key:
-    return typing.cast(Key, stored)  # A record has no tuples of a fixed length.
+def lost(desk: Desk, item: Item | None = None) -> tuple[list[reviewed.Loss], str]:
+    """Return the vanished values of the marks in the queue, or of one of them, and the stamp of the form for them."""
+    marks = _queued(desk) if desk.losses else set()
+    if item:
+        marks &= {(item.owner.name, item.assignment.name)}
+    losses = [loss for loss in desk.losses if not marks.isdisjoint(loss.marks)]
+    return losses, short_hash(losses)
+
+
+def recover(desk: Desk, form: Form) -> Saved:
+    """Write vanished values into the table again, for the work that they were written for."""
+    losses, stamp = lost(desk, Item(desk, form["learner"], form["assignment"]) if form["learner"] else None)
+    if form["lost"] != stamp or not losses:
+        raise Stale
+    lines = {loss.key: desk.table.lines.get(loss.key, {}) | loss.cells for loss in losses}
+    before = _Snapshot(desk, lines)
+    desk.save(lines, renewed={}, shown={}, restored=dict(desk.term.reviewed.bindings(losses)))
+    message = "The decision was restored." if len(losses) == 1 else f"The {len(losses)} decisions were restored."
+    return Saved(message, undo=before.undo())
 
 
 def discard(desk: Desk, form: Form) -> Saved:
@@ -439,6 +468,7 @@ ACTIONS: dict[str, Callable[[Desk, Form], Saved]] = {
     "accept": accept_all,
     "undo": undo,
     "remove": remove,
+    "recover": recover,
     "discard": discard,
     "restore": restore,
     "export": export,

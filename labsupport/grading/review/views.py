@@ -49,6 +49,7 @@ def _render(template: str, desk: Desk, **values: object) -> str:
             queue=queue,
             open_count=len(queue) + len(desk.filed.unfiled),
             removals=_removals,
+            lost=functools.partial(forms.lost, desk),
             **values,
         )
     )
@@ -167,7 +168,7 @@ def _described(cells: Cells) -> str:
 
 def _removals(key: Key, cells: Cells) -> list[tuple[str, str]]:
     """Return each value of a line in words, with the value of the form that removes it."""
-    values = [forms.Value(key, name, cells[name]) for name in DESCRIPTIONS if name in cells]
+    values = [forms.Value(*key, name, cells[name]) for name in DESCRIPTIONS if name in cells]
     return [(_described({one.column: one.text}), records.dumps(one)) for one in values]
 
 

@@ -38,6 +38,7 @@ from labsupport.grading.term.submitted import short_hash
 FILE_NAME = f"{RECORD}/ledger.json"
 ROUNDING = 0.0051  # Exports have two decimals.
 OTHER_CAUSE = "the class list or the version of the grader changed"
+LOST_CAUSE = "a decision from the review has vanished"
 KEPT = (
     "the answer to {mark.exercise.id} now earns {mark.earned:g}, but your mark of {mark.awarded:g} was kept because of "
     "--accept or accept_changes; to award the earned points, empty your mark in the review"
@@ -298,9 +299,18 @@ class Ledger:
                         rows[new] = rows.pop(old)
 
     def enter(
-        self, results: Results, in_lms: Mapping[tuple[str, str], LmsMark], accepted: Selection, now: datetime.datetime
+        self,
+        results: Results,
+        in_lms: Mapping[tuple[str, str], LmsMark],
+        accepted: Selection,
+        now: datetime.datetime,
+        lost: Mapping[tuple[str, str], Hold],
     ) -> Results:
-        """Record this run's marks and their changes. Return `results`, with the marks that must wait held back."""
+        """Record this run's marks and their changes. Return `results`, with the marks that must wait held back.
+
+        Args:
+            lost: See `reviewed.holds`.
+        """
         time = now.isoformat(sep=" ", timespec="seconds")
         edits = {one.name: _edits(self.rules.get(one.name), _settings(one)) for one in results.lessons}
         vanished = {(learner, name) for learner, rows in self.rows.items() for name in rows}
@@ -315,7 +325,8 @@ class Ledger:
                 key = (learner.name, name)
                 vanished.discard(key)
                 old = rows.get(name, Row())
-                rows[name], holds, why, kept = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key))
+                step = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key), lost.get(key))
+                rows[name], holds, why, kept = step
                 problems += [f"{learner.name}: {line}" for line in kept]
                 if rows[name].shown != old.shown:
                     if paper.waived and paper.is_final:
@@ -349,7 +360,7 @@ class _Step(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
-def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bool) -> _Step:
+def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bool, lost: Hold | None) -> _Step:
     """Compare a mark with its previous row, and decide whether it may be exported.
 
     Args:
@@ -406,6 +417,9 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         why or _recalled(old.waiting, paper) or ("the review is settled" if old.shown == "undecided" else OTHER_CAUSE)
     )
     holds = []
+    if lost:
+        holds.append(lost)
+        cause = why or LOST_CAUSE
     if old.exported and score.is_below(old.exported[-1]) and not is_decided:
         message = Reason(Kind.LOWERED, name=paper.lesson.name, before=old.exported[-1], after=score, cause=cause)
         holds.append(Hold(HoldReason.LOWERED, message))
@@ -427,7 +441,9 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         outgrown = {exercise: outgrown[exercise] for exercise in capped}
         new = records.replace(new, shown=f"{score} (waiting)", waiting=cause, is_stacked=is_stacked, outgrown=outgrown)
         return _Step(new, tuple(holds), cause)
-    if old.waiting and not why:
+    if old.waiting == LOST_CAUSE and not why:
+        cause = "you accepted it" if lost else "the decision was restored"
+    elif old.waiting and not why:
         cause = (
             "you accepted it" if is_accepted and (capped or not is_shown) else "the mark in the LMS no longer differs"
         )
@@ -539,7 +555,7 @@ def _why(old: Row, new: Row, paper: Paper, edits: str) -> str:
     if edits:
         reasons.append(edits)
     if new.verdicts != old.verdicts and not reasons:
-        reasons.append("the answers were judged again")
+        reasons.append(_why_verdicts_differ(old, new))
     if paper.lesson.rules.marks and new.decisions != old.decisions:
         reasons.append(Reason(Kind.TABLE_CHANGED, table=paper.lesson.rules.marks))
     elif set(new.decisions) - set(old.decisions):
@@ -549,6 +565,17 @@ def _why(old: Row, new: Row, paper: Paper, edits: str) -> str:
     if new.late_percent != old.late_percent:
         reasons.append(f"the late penalty is now {new.late_percent:g}%")
     return joined(reasons)
+
+
+def _why_verdicts_differ(old: Row, new: Row) -> str:
+    """Return why the answers that count earn other points than before, although the work is the same."""
+    if not old.counted or new.counted == old.counted:
+        return "the answers were judged again"
+    for before, after in ((old, new), (new, old)):
+        for work in after.counted:
+            if not before.other_verdicts.get(work, {}).items() <= after.verdicts.items():
+                return "the answers were judged again, and another version counts"
+    return "another version counts"
 
 
 def _recalled(stored: str, paper: Paper) -> str:

@@ -14,6 +14,7 @@ from labsupport.errors import LearnerError
 from labsupport.grading import collect, dates
 from labsupport.grading.gradebook import Carried, Filed, Gradebook
 from labsupport.grading.intake import instructor, mark_tables
+from labsupport.grading.intake.changes_table import ChangesTable
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.people import Addressees
 from labsupport.grading.intake.roster import Entry, Roster
@@ -23,8 +24,17 @@ from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reports import canvas, imports, moodle, summary, tables
 from labsupport.grading.reports.upload import Deliveries, LmsMark, Upload, some
-from labsupport.grading.results import Paper, Results
-from labsupport.grading.term import anonymous, deadlines, deliveries, earlier, extensions, misplaced, submitted
+from labsupport.grading.results import Hold, Paper, Results
+from labsupport.grading.term import (
+    anonymous,
+    deadlines,
+    deliveries,
+    earlier,
+    extensions,
+    misplaced,
+    reviewed,
+    submitted,
+)
 from labsupport.grading.term.class_lists import ClassLists, name_of
 from labsupport.grading.term.downloads import Download, Downloads
 from labsupport.grading.term.filing import Filing
@@ -43,6 +53,7 @@ class Term:
     Attributes:
         chosen: The exercises that the options select, or an empty set.
         changes: The instructor's decisions.
+        reviewed: The values that the review has written among them.
         in_focus: The exercises that ``--learner`` and ``--regrade`` apply to.
         questions: After `read`, the deadlines on which the LMS and term.toml disagree.
         delivered: After `results`, what the LMS already has.
@@ -99,6 +110,9 @@ class Term:
         if options.roster and self._list_saved_at and self.lists.name != previous:
             self._refuse_older_list(options.roster, previous)
         self._begin(self.read_changes())
+        self.reviewed = reviewed.Reviewed(out)
+        # A run takes minutes, so the table is compared as it was when its decisions were read.
+        self._table = ChangesTable(self.changes_path, self.policy) if self.reviewed.lines else None
         names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
 
@@ -533,7 +547,9 @@ class Term:
         ledger = self.ledger
         self._report_newcomers(found)
         previous = {name: dict(rows) for name, rows in ledger.rows.items()}
-        found = ledger.enter(found, self._in_lms(found, sheets), self._accepted, gradebook.now)
+        losses = self.reviewed.losses(self._table, self.changes, found.lessons) if self._table else []
+        lost = reviewed.holds(losses, self.changes_path)
+        found = ledger.enter(found, self._in_lms(found, sheets), self._accepted, gradebook.now, lost)
         deliveries.adopt_earlier_exports(ledger, found, self._out)
         totals, typed_totals = deliveries.of_totals(ledger, found, self.lists.current, self._accepted)
         self.delivered = deliveries.of_marks(ledger, previous, found, filed, verdicts, sheets) | totals
@@ -542,7 +558,7 @@ class Term:
         decided = [paper for learner in found.learners for paper in learner.papers if any(paper.changes)]
         ids = {file.id for paper in decided for file in paper.submissions}
         ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
-        ledger.decisions = self.changes.bindings
+        ledger.decisions = self.reviewed.bindings(losses) | self.changes.bindings
         ledger.class_list = self.lists.name
         ledger.class_lists = self.lists.history
         ledger.addressees = self.changes.addressees.found
@@ -551,6 +567,10 @@ class Term:
         for path in filter(None, (self._path(one.rules.marks) for one in found.lessons)):
             mark_tables.create_if_missing(path)
         ledger.save(self._out)
+        if self._table:
+            self.reviewed.settle(losses, found)
+            self.reviewed.follow(self.reviewed.lines, self._table, self.changes)
+            self.reviewed.save()
         plan = summary.plan(self.policy)
         is_validation = not self._named and (not found.learners or self._journal.get(PLAN, str) != repr(plan))
         found = dataclasses.replace(
@@ -573,7 +593,9 @@ class Term:
             record.adopt(columns, exported_at=_saved_at(self._out / tables.JSON_FILE))
         return record.tables, record.export(columns, self._list_saved_at, ask)
 
-    def preview(self, filed: Filed, verdicts: Verdicts, assignments: Collection[str]) -> Results:
+    def preview(
+        self, filed: Filed, verdicts: Verdicts, assignments: Collection[str], lost: Mapping[tuple[str, str], Hold]
+    ) -> Results:
         """Return the marks that `results` would give for some assignments, and record nothing.
 
         The first call must name all assignments, because matching Moodle's worksheets needs them.
@@ -587,7 +609,7 @@ class Term:
             self._sheets = moodle.worksheets(found, self._worksheets())
         found = dataclasses.replace(found, problems=(*self._warnings, *found.problems))
         in_lms = self._in_lms(found, self._sheets)
-        return self.ledger.excerpt(assignments).enter(found, in_lms, self._accepted, gradebook.now)
+        return self.ledger.excerpt(assignments).enter(found, in_lms, self._accepted, gradebook.now, lost)
 
     def _in_lms(self, found: Results, sheets: Mapping[str, moodle.Sheet]) -> dict[tuple[str, str], LmsMark]:
         """Return the marks that the LMS has now, and let the ledger recall those of the previous run."""

@@ -1,0 +1,192 @@
+"""Remember what the review has written into changes.csv, and notice when a value vanishes from there.
+
+A spreadsheet that had the table open saves its older copy over the review's decisions. That looks just like a line
+which the instructor has deleted, so the mark waits until the value is restored or its absence is accepted. An edited
+value applies, and so does a removal in the review. A folder of an earlier format has no such record, and nothing waits.
+
+The record is a file of its own, because a changed ledger makes each assistant's review read the whole term again.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport.files import write_atomically
+from labsupport.grading import records
+from labsupport.grading.intake.changes_table import DECISION_COLUMNS, Cells, ChangesTable, Key
+from labsupport.grading.intake.instructor import NO_CHANGE, Adjustments, split_scope
+from labsupport.grading.intake.submissions import Owner
+from labsupport.grading.policy.rules import Assignment
+from labsupport.grading.reasons import Kind, Reason
+from labsupport.grading.results import Hold, HoldReason, Results
+from labsupport.grading.term.downloads import RECORD
+
+FILE_NAME = f"{RECORD}/reviewed.json"
+# Without its consent, a mark that has not been exported waits anyway.
+UNWATCHED = "accept"
+# A line holds either of these, so one that takes the other's place is an edit.
+ALTERNATIVES = {"mark": "points", "points": "mark"}
+NOUNS = {"due": "extension", "submitted": "time of submission", "late": "lateness", "belongs_to": "author"}
+
+MarkKey = tuple[str, str]  # A learner's name and an assignment's.
+
+
+@dataclasses.dataclass(frozen=True)
+class Line:
+    """The values that the review has written into one line.
+
+    Attributes:
+        bound: The work that they were written for. See `Adjustments.bound`.
+        settled: The marks that were exported without its lost values, if the line concerns several.
+    """
+
+    learner: str
+    scope: str
+    cells: dict[str, str]
+    bound: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
+    settled: tuple[tuple[str, ...], ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class _Contents:
+    lines: tuple[Line, ...] = ()
+
+
+class Loss(NamedTuple):
+    """The values of one line that the table no longer has, and the marks that wait for them."""
+
+    key: Key
+    cells: Cells
+    marks: tuple[MarkKey, ...]
+
+
+class Reviewed:
+    """The contents of record/reviewed.json.
+
+    Attributes:
+        lines: The lines by their key in changes.csv.
+    """
+
+    def __init__(self, out: Path) -> None:
+        self.path = out / FILE_NAME
+        stored = records.read(_Contents, self.path) if self.path.exists() else _Contents()
+        self.lines = {(line.learner, line.scope): line for line in stored.lines}
+        self._stored = dict(self.lines)
+
+    def save(self) -> None:
+        """Write the file, if a line has changed."""
+        if self.lines != self._stored:
+            write_atomically(self.path, records.dumps(_Contents(tuple(self.lines.values()))))
+            self._stored = dict(self.lines)
+
+    def note(self, key: Key, before: Cells, after: Cells) -> None:
+        """Note the review's edit of a line. Its lost values stay lost, unless the edit replaces them."""
+        line = self.lines.get(key, Line(*key, {}))
+        cells = dict(line.cells)
+        for column in DECISION_COLUMNS:
+            if before.get(column) != after.get(column):
+                cells.pop(column, None)
+                if column in after and column != UNWATCHED:
+                    cells[column] = after[column]
+        self.put(key, dataclasses.replace(line, cells=cells))
+
+    def put(self, key: Key, line: Line | None) -> None:
+        """Replace the record of a line."""
+        if line and line.cells:
+            self.lines[key] = line
+        else:
+            self.lines.pop(key, None)
+
+    def follow(self, keys: Iterable[Key], table: ChangesTable, changes: Adjustments) -> None:
+        """Adopt the present values of these lines, and the work that the latest computation has bound them to."""
+        bindings = changes.bindings
+        for key in self.lines.keys() & set(keys):
+            line = self.lines[key]
+            present = table.lines.get(key, {})
+            missing = _missing(line.cells, present)
+            cells = missing | {column: present[column] for column in line.cells if column in present}
+            bound = dict(line.bound) if missing else {}
+            bound |= {one: bindings[one] for one in changes.identities(key, DECISION_COLUMNS) if one in bindings}
+            self.put(key, Line(*key, cells, bound, line.settled if missing else ()))
+
+    def losses(self, table: ChangesTable, changes: Adjustments, assignments: Iterable[Assignment]) -> list[Loss]:
+        """Return the values that have vanished from `table`. `changes` must be bound to the term's learners."""
+        suspects = {key: line for key, line in self.lines.items() if _missing(line.cells, table.lines.get(key, {}))}
+        assignments = list(assignments)
+        named = _named(suspects.values(), changes)
+        found = []
+        for key, line in suspects.items():
+            name, scope = key
+            present = dict(table.lines.get(key, {}))
+            for owner in named[name, scope]:  # The instructor may have replaced the name by an ID.
+                for spelling in changes.spellings(owner, scope):
+                    present |= table.lines.get((spelling, scope), {})
+            if missing := _missing(line.cells, present):
+                learners = {owner.name for one in (name, *_authors(missing)) for owner in named[one, scope]}
+                subject, _ = split_scope(scope)
+                affected = [one.name for one in assignments if subject in ("", one.name, *one.parts, *one.ids)]
+                marks = [(learner, one) for learner in sorted(learners) for one in affected]
+                found.append(Loss(key, missing, tuple(mark for mark in marks if mark not in line.settled)))
+        return found
+
+    def bindings(self, losses: Iterable[Loss]) -> dict[str, tuple[str, ...]]:
+        """Return the work that lost values were written for, so that they concern no other work when they return."""
+        found: dict[str, tuple[str, ...]] = {}
+        for loss in losses:
+            found |= self.lines[loss.key].bound
+        return found
+
+    def settle(self, losses: Iterable[Loss], results: Results) -> None:
+        """Forget the lost values whose marks are exported without them, because the instructor has accepted that."""
+        papers = {(learner.name, paper.lesson.name): paper for learner in results.learners for paper in learner.papers}
+        for loss in losses:
+            line = self.lines[loss.key]
+            marks = [mark for mark in loss.marks if mark in papers]
+            final = [mark for mark in marks if papers[mark].is_final]
+            if final and final == marks:
+                cells = {column: text for column, text in line.cells.items() if column not in loss.cells}
+                self.put(loss.key, dataclasses.replace(line, cells=cells, settled=()))
+            else:
+                self.put(loss.key, dataclasses.replace(line, settled=(*line.settled, *final)))
+
+
+def holds(losses: Sequence[Loss], table: Path) -> dict[MarkKey, Hold]:
+    """Return why each mark waits that has lost a value."""
+    values = collections.defaultdict(list)
+    for loss in losses:
+        nouns = " and ".join(NOUNS.get(column, column) for column in loss.cells)
+        for mark in loss.marks:
+            values[mark].append(f"the {nouns} for {loss.key[1] or 'all assignments'}")
+    return {
+        mark: Hold(HoldReason.LOST, Reason(Kind.LOST, table=table.name, what=", ".join(own)))
+        for mark, own in values.items()
+    }
+
+
+def _missing(written: Cells, present: Cells) -> Cells:
+    """Return the written values that a line has neither kept nor replaced."""
+    replacements = present.keys() - written.keys()
+    absent = [column for column in written if column not in present]
+    return {column: written[column] for column in absent if ALTERNATIVES.get(column) not in replacements}
+
+
+def _authors(cells: Cells) -> list[str]:
+    return [name.strip() for name in cells.get("belongs_to", "").split(";") if name.strip()]
+
+
+def _named(lines: Iterable[Line], changes: Adjustments) -> dict[tuple[str, str], list[Owner]]:
+    """Return the learner whom each name in these lines means, by name and scope, as if the table still had them."""
+    keys = [(name, line.scope) for line in lines for name in (line.learner, *_authors(line.cells))]
+    found = collections.defaultdict(list)
+    if keys:
+        stand_in = Adjustments(dict.fromkeys(keys, NO_CHANGE))
+        stand_in.addressees = changes.addressees
+        stand_in.bind(changes.owners)
+        for (owner, scope), names in stand_in.addressed.items():
+            for name in names:
+                found[name, scope].append(owner)
+    return found

@@ -1,0 +1,233 @@
+"""A save changes only the values that were asked for, its undo only those, and no saved value vanishes in silence."""
+
+import html
+import json
+import random
+import re
+
+import pytest
+
+from labsupport.errors import LearnerError
+from labsupport.grading.intake.changes_table import ChangesTable
+from labsupport.grading.policy.rules import Policy
+from labsupport.grading.review import forms, items
+from labsupport.grading.term import reviewed
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, notebook
+from tests.grading.review.serving import Review, fields
+from tests.grading.test_decisions import attempt
+from tests.grading.test_term import DAILY
+
+pytestmark = pytest.mark.usefixtures("small_course")
+NAMES = ("ada", "bo", "cy")
+FILES = {f"{name}/{FIRST}": PARTLY for name in NAMES}
+FIELDS = {"mark-00.1": ("00.1", "mark"), "comment-00.1": ("00.1", "comment")}
+FIELDS |= {name: ("00", name) for name in ("points", "due", "comment")}
+
+
+def values(review):
+    """Return the values in changes.csv by learner, scope and column."""
+    lines = ChangesTable(review.desk.out / "changes.csv", Policy()).lines
+    return {(*key, column): text for key, cells in lines.items() for column, text in cells.items()}
+
+
+def group_form(review, *ticked):
+    page = review.page("exercise", assignment="00", exercise="00.1")
+    boxes = re.findall(r'name="(answer-\w+)"[^>]*>\s*<b>([^<]*)', page)
+    form = {name: text for name, text in fields(page).items() if not name.startswith("answer-")}
+    return form | {box: "on" for box, name in boxes if name in ticked}
+
+
+def remove(review, learner, scope, column):
+    """Press the button under Decisions that removes one value."""
+    buttons = map(html.unescape, re.findall(r'name="value" value="([^"]*)"', review.page("decisions")))
+    [value] = [one for one in buttons if json.loads(one)[:3] == [learner, scope, column]]
+    return review.post("remove", {"value": value})
+
+
+def queue(review):
+    with review.desk.current():
+        return [item.owner.name for item in items.queue(review.desk)]
+
+
+def random_save(rng, review, step):
+    """Make one save, and return its reply and the values that it should set. An empty one is removed."""
+    present = values(review)
+    ticked = rng.sample(NAMES, rng.randint(1, 3))
+    action = rng.choice(["learner", "learner", "group", "group", "unmark", "remove"])
+    marked = [name for name in ticked if (name, "00.1", "mark") in present]
+    if action == "remove" and present:
+        value = rng.choice(sorted(present))
+        return remove(review, *value), {value: ""}
+    if action == "unmark" and marked:
+        return review.post("unmark", group_form(review, *ticked)), {(name, "00.1", "mark"): "" for name in marked}
+    if action == "group":
+        typed = {"mark": rng.choice(["", "1", "1.5"]), "comment": rng.choice(["", f"group {step}"])}
+        form = group_form(review, *ticked) | typed
+        asked = {(name, "00.1", "mark"): typed["mark"] for name in ticked if typed["mark"]}
+        for name in ticked if typed["comment"] else ():
+            own = present.get((name, "00.1", "comment"), "")
+            shown = form["prefilled"]
+            asked[name, "00.1", "comment"] = typed["comment"] if own in ("", shown) else f"{own}\n{typed['comment']}"
+        return review.post("exercise", form), asked
+    field = rng.choice(sorted(FIELDS))
+    text = {"mark": "0.5", "points": "1", "due": "2 days", "comment": f'="{step}"'}[FIELDS[field][1]]
+    text = rng.choice([text, text, ""])
+    return review.decide(ticked[0], {field: text}), {(ticked[0], *FIELDS[field]): text}
+
+
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed > 1 else ()) for seed in range(12)])
+def test_generated_saves_undos_and_overwrites(grade, seed):
+    rng = random.Random(seed)
+    out = grade(FILES).out
+    table = out / "changes.csv"
+    assistants = [Review(out), Review(out)]
+    in_spreadsheet = table.read_bytes()
+    for step in range(30):
+        review = rng.choice(assistants)
+        before = (values(review), review.papers())
+        saved, asked = random_save(rng, review, step)
+        after = {key: text for key, text in (before[0] | asked).items() if text}
+        assert values(review) == after
+        assert not queue(review)
+        if saved.undo and rng.random() < 0.4:
+            undone = review.post("undo", {"undo": saved.undo})
+            assert undone.is_undone and (values(review), review.papers()) == before
+            with pytest.raises(forms.Stale):
+                review.post("undo", {"undo": saved.undo})
+            assert not review.post("undo", {"undo": undone.undo}).is_undone
+            assert values(review) == after
+        if rng.random() < 0.25:
+            table.write_bytes(in_spreadsheet)
+            stale = values(review)
+            vanished = {key: text for key, text in after.items() if key not in stale}
+            for one in assistants:
+                assert queue(one) == sorted({name for name, _, _ in vanished})
+            if vanished:
+                review.post("recover", fields(review.page("queue")))
+            assert values(review) == stale | vanished
+            assert not any(map(queue, assistants))
+            in_spreadsheet = table.read_bytes()
+
+
+def test_a_groups_comment_is_added_once_and_replaces_only_the_one_that_was_shown(grade):
+    review = Review(grade(FILES, lines="cy,00.1,,,Your own,,,,0.5").out)
+    for _ in range(2):
+        review.post("exercise", group_form(review, *NAMES) | {"mark": "", "comment": "Nerly"})
+    review.post("exercise", group_form(review, *NAMES) | {"mark": "", "prefilled": "Nerly", "comment": "Nearly"})
+    comments = {name: values(review)[name, "00.1", "comment"] for name in NAMES}
+    assert comments == {"ada": "Nearly", "bo": "Nearly", "cy": "Your own\nNearly"}
+    assert grade().points == {"ada": 3, "bo": 3, "cy": 3.5}
+
+
+def test_a_save_leaves_the_other_values_as_the_instructor_wrote_them(grade):
+    review = Review(grade(FILES, lines="bo,00.1,0,,,,,,1\nbo,00.2,excused").out)
+    before = values(review)
+    review.decide("bo", {"due": "1 day"})
+    assert values(review) == before | {("bo", "00", "due"): "1 day"}
+
+
+def test_the_rest_of_a_line_stays_with_its_work_when_a_value_is_removed(grade):
+    review = Review(grade({attempt("bo", 11): PARTLY}, policy=DAILY).out)
+    review.decide("bo", {"late": "no", "submitted": "2024-03-01 12:00"})
+    points = grade({attempt("bo", 15): RIGHT}).points
+    remove(review, "bo", "00", "submitted")
+    assert grade().points == points == {"bo": 3}
+
+
+def test_the_confirmation_says_what_an_undo_means_for_an_exported_mark(grade):
+    review = Review(grade(FILES).out)
+    assert "queue" not in review.post("undo", {"undo": review.decide("bo", {"mark-00.1": "2"}).undo}).message
+    saved = review.decide("bo", {"mark-00.1": "2"})
+    review.post("export")
+    assert "bo, 00 is now in the queue" in review.post("undo", {"undo": saved.undo}).message
+    message = review.post("undo", {"undo": review.decide("bo", {"accept": "on"}).undo}).message
+    assert "now in the queue" in message and "stays final" not in message
+    accepted = review.decide("bo", {"accept": "on"})
+    review.post("export")
+    assert "stays final" in review.post("undo", {"undo": accepted.undo}).message
+
+
+def test_a_comment_that_no_spreadsheet_could_hold_is_refused_with_its_limit(grade):
+    review = Review(grade(FILES).out)
+    with pytest.raises(LearnerError, match="140,000 characters, and the limit is 30,000"):
+        review.decide("bo", {"mark-00.1": "1", "comment": "x" * 140_000})
+    assert not values(review)
+
+
+@pytest.fixture
+def overwritten(grade):
+    """Return a review whose mark and comment for bo have vanished, after a spreadsheet has saved its empty table."""
+    review = Review(grade(FILES).out)
+    table = review.desk.out / "changes.csv"
+    empty = table.read_bytes()
+    review.decide("bo", {"mark-00.1": "1", "comment-00.1": "Nearly"})
+    table.write_bytes(empty)
+    return review
+
+
+def test_a_vanished_line_waits_in_every_run_until_it_is_restored(grade, overwritten):
+    for done in (grade(), grade()):
+        assert done.points == {"ada": 3, "cy": 3}
+        assert "changes.csv no longer has the comment and mark for 00.1" in done.printed
+    restored = overwritten.post("recover", overwritten.form("bo"))
+    overwritten.post("undo", {"undo": restored.undo})
+    assert queue(overwritten) == ["bo"]
+    overwritten.post("recover", overwritten.form("bo"))
+    done = grade()
+    assert done.points["bo"] == 4
+    assert done.results.learners[1].papers[0].comments == ["00.1: Nearly"]
+
+
+@pytest.mark.parametrize("way", ["review", "option", "column"])
+def test_accepting_settles_a_deleted_line_for_good(grade, overwritten, way):
+    if way == "review":
+        overwritten.post("undo", {"undo": overwritten.decide("bo", {"accept": "on"}).undo})
+        assert queue(overwritten) == ["bo"]
+        overwritten.decide("bo", {"accept": "on"})
+    done = grade(
+        None, *(["--accept", "bo"] if way == "option" else []), lines="bo,00,,,,,,,,3" if way == "column" else None
+    )
+    assert done.points["bo"] == grade(lines="").points["bo"] == 3
+
+
+def test_a_comment_does_not_settle_a_vanished_mark(grade, overwritten):
+    overwritten.decide("bo", {"comment-00.1": "Again"})
+    assert "bo" not in grade().points
+    overwritten.decide("bo", {"mark-00.1": "2"})
+    assert grade().points["bo"] == 5
+
+
+@pytest.mark.parametrize(
+    ("line", "points"), [("bo,00.1,,,Close,,,,2", 5), ("BO,0.1,,,Nearly,,,,1", 4), ("bo,00.1,1,,Nearly", 4)]
+)
+def test_an_edited_line_applies(grade, overwritten, line, points):
+    assert grade(lines=line).points["bo"] == points
+
+
+def test_a_restored_deduction_does_not_land_on_work_that_arrived_meanwhile(grade):
+    review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
+    review.decide("bo", {"points": "-1"})
+    grade({f"bo/{FIRST}": notebook(version=1)}, lines="")
+    review.post("recover", review.form("bo"))
+    assert "was written before the latest submission" in grade().printed
+
+
+def test_a_vanished_line_follows_its_learner_to_the_class_list(grade):
+    review = Review(grade({f"bo marsh/{FIRST}": PARTLY}).out)
+    review.decide("bo marsh", {"comment": "See me"})
+    assert grade(lines="", listed='learner\n"Marsh, Bo"\nada\n').points == {"ada": 0}
+
+
+def test_lines_that_the_review_has_not_recorded_vanish_without_a_question(grade):
+    review = Review(grade(FILES, lines="ada,00,,,By hand").out)
+    review.decide("bo", {"comment": "From an earlier release"})
+    (review.desk.out / reviewed.FILE_NAME).unlink()
+    review.decide("cy", {"comment": "Removed here"})
+    remove(review, "cy", "00", "comment")
+    assert grade(lines="").points == dict.fromkeys(NAMES, 3)
+
+
+def test_a_switch_of_versions_is_not_reported_as_a_new_verdict(grade):
+    grade({attempt("bo"): PARTLY, attempt("bo", 15): RIGHT}, policy=DAILY)
+    [change] = grade(lines="bo,00,,,,,10 days").results.changes
+    assert change.why.startswith("another version counts; ")
