@@ -15,7 +15,7 @@ EXTENSIONS = "environment/jupyter/labextensions/labsupport"
 SAVING = _in_jupyterlab("saving", "walk", "next_day")
 BOOK = ("publish/site/test_book.py", "publish/site/test_book_files.py")
 LITE = ("publish/site/test_lite.py", "publish/site/test_lesson_update.py")
-REVIEW = ("grading/review/test_in_browser.py",)
+REVIEW = ("grading/review/test_in_browser.py", "grading/review/test_keys_in_browser.py")
 RUN_VIEWER = (*_in_jupyterlab("run_viewer", "real_run", "workbench_views", "walk"), "view/test_stripped.py")
 DIAGRAM = (
     *_in_jupyterlab("spacetime", "time_axis", "logs", "by_hand", "export"),
