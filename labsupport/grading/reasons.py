@@ -153,7 +153,7 @@ class Kind(enum.Enum):
         "{withdraw} if it is no longer needed"
     )
     OUTGROWN = "the answer to {scope} now earns {earned:g}, which is more than your mark of {mark:g}; {settle_mark}"
-    LOST = "{table} no longer has {what}, which you saved in the review; {settle_loss}"
+    LOST = "{table} no longer has what you saved in the review ({what}); {settle_loss}"
     KEEP_LMS_MARK = "{conflict}{how_to_keep}"
 
 

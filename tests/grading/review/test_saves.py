@@ -168,7 +168,7 @@ def overwritten(grade):
 def test_a_vanished_line_waits_in_every_run_until_it_is_restored(grade, overwritten):
     for done in (grade(), grade()):
         assert done.points == {"ada": 3, "cy": 3}
-        assert "changes.csv no longer has the comment and mark for 00.1" in done.printed
+        assert "no longer has what you saved in the review (the comment and mark for 00.1)" in done.printed
     restored = overwritten.post("recover", overwritten.form("bo"))
     overwritten.post("undo", {"undo": restored.undo})
     assert queue(overwritten) == ["bo"]

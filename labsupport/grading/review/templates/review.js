@@ -99,7 +99,10 @@ function enterTypedAhead() {
   const start = fields.indexOf(document.activeElement);
   const targets = start < 0 ? [] : fields.slice(start, start + texts.length).filter(field => !drafts.isBox(field));
   if (!line || targets.length < texts.length) return reportTypedAhead();
-  targets.forEach((field, index) => texts[index] && fill(field, texts[index]));
+  targets.forEach((field, index) => {
+    const kept = field.matches("textarea") && field.value ? `${field.value} ` : ""; // Tab selects a mark, but not a comment.
+    if (texts[index]) fill(field, kept + texts[index]);
+  });
   targets.at(-1).focus();
   typedAhead = later.join("\n");
   if (later.length) {
