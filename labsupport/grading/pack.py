@@ -30,18 +30,16 @@ from labsupport.files import write_atomically
 from labsupport.grading import renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.intake import advice, linking, submissions
+from labsupport.grading.intake import advice, linking
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.reader import Reader
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.lessons import catalogue, route
 from labsupport.publish import conversion, edition, workshop
-from labsupport.questions.question import BY_HAND
+from labsupport.questions.question import BY_HAND, Question
 
 SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
-NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *submissions.SKIPPED, "backups", "build", "node_modules"}
-MAX_DEPTH = 4  # Python files are searched in this many levels of subfolders.
 MAX_NAME_LENGTH = 120
 LESSON_NAME = re.compile(rf"\d\d?|{catalogue.TOUR_NAME}")
 TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
@@ -74,7 +72,8 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
             with contextlib.suppress(LearnerError):  # The lesson has not been released yet.
                 lessons += [learners_pristine(other)] if other.number not in numbers else []
     reader = Reader(lessons)
-    paths = sorted({path for name in names for path in _select(reader, name, named, numbers)})
+    left_out: dict[Path, str] = {}
+    paths = sorted({path for name in names for path in _select(reader, name, named, numbers, left_out)})
     root = Path(os.path.commonpath([path.parent for path in paths]))
     if any(path.suffix == ".py" for path in paths) and not (root / "lessons").is_dir():
         root = root.parent  # The folder may be a package, whose name the imports need.
@@ -82,8 +81,12 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
     with disk_errors_explained("writing the submission", target):
         write_atomically(target, _zipped(files))
     print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
+    for path, why in left_out.items():
+        if path not in paths:  # A notebook can hold several tasks of the tour.
+            print(f"Left out {printable(os.path.relpath(path, root))}, because {why}.")
     archive = _read(reader, [target])
-    is_ready = _report(list(groups.values()), archive)
+    saved_at = {name: (root / name).stat().st_mtime for name in files}
+    is_ready = _report(list(groups.values()), archive, saved_at)
     if worse := [sentence for lesson in packed for sentence in setbacks(lesson)]:
         print("", *(f"Warning: {sentence}" for sentence in worse), sep="\n")
         print("Only the packed code earns points. If it is still broken, repair it, save, and pack again.")
@@ -121,8 +124,14 @@ def learners_pristine(lesson: Lesson) -> Pristine:
         ) from None
 
 
-def _select(reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence[str]) -> list[Path]:
-    """Return the files that answer a lesson or the tour, with their modules. `named` replaces the search."""
+def _select(
+    reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence[str], left_out: dict[Path, str]
+) -> list[Path]:
+    """Return the files that answer a lesson or the tour, with their modules. `named` replaces the search.
+
+    Args:
+        left_out: Receives the copies that may have other answers, but cannot be packed, each with the reason.
+    """
     own = {one.number: one for one in catalogue.named(lesson)}
     folders = [path if path.is_dir() else _above_packages(path.parent) for path in named]
     chosen = [path for path in named if not path.is_dir()]
@@ -134,7 +143,12 @@ def _select(reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence
         places = [folders[0] / "lessons", *([own_lessons.parent] if own_lessons else [])]
         for one in own.values():
             pristine = learners_pristine(one)
-            chosen += next(filter(None, (renamed.notebooks_of(pristine, place) for place in places)), [])
+            for place in places:
+                selection = renamed.notebooks_of(pristine, place)
+                chosen += selection.notebooks
+                left_out |= selection.left_out
+                if selection.notebooks:
+                    break
         folders += [path.parent for path in chosen]
     modules = [path for folder in set(folders) for path in _python_files(folder)]
     if not named:
@@ -185,12 +199,8 @@ def _above_packages(folder: Path) -> Path:
 
 
 def _python_files(folder: Path) -> Iterator[Path]:
-    for here, subfolders, names in os.walk(folder):
-        subfolders[:] = [name for name in subfolders if name not in NOT_SEARCHED and not name.startswith(".")]
-        if "pyvenv.cfg" in names or len(Path(here).relative_to(folder).parts) == MAX_DEPTH:
-            subfolders.clear()
-        paths = [Path(here, name) for name in names if answer_files.is_module(name) and not name.startswith(".")]
-        yield from (path for path in paths if path.is_file() and os.access(path, os.R_OK))
+    paths = [path for path in renamed.own_files(folder) if answer_files.is_module(path.name)]
+    return (path for path in paths if path.is_file() and os.access(path, os.R_OK))
 
 
 def _read(reader: Reader, paths: Sequence[Path]) -> dict[HandIn, FileContents]:
@@ -228,12 +238,18 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-def _report(groups: Sequence[Sequence[Lesson]], archive: Mapping[HandIn, FileContents]) -> bool:
-    """Print what the grader finds. Return whether there is an answer and no problem. Unfinished work is no problem."""
+def _report(
+    groups: Sequence[Sequence[Lesson]], archive: Mapping[HandIn, FileContents], saved_at: Mapping[str, float]
+) -> bool:
+    """Print what the grader finds. Return whether there is an answer and no problem. Unfinished work is no problem.
+
+    Args:
+        saved_at: When each file in the archive was last saved.
+    """
     linked = list(linking.link(archive))
     is_ready = True
     for lessons in sorted(groups, key=lambda group: catalogue.position(group[0].number)):
-        is_ready &= _warn(_list_answers(lessons, linked))  # These warnings do not name their notebook.
+        is_ready &= _warn(_list_answers(lessons, linked, saved_at))
     problems = [f"{one.name}: {one.why}" for contents in archive.values() for one in contents.refused]
     numbers = {lesson.number for group in groups for lesson in group}
     if not any(work.is_begun for work in linked if work.parsed.lesson in numbers):
@@ -248,7 +264,9 @@ def _warn(problems: Sequence[str]) -> bool:
     return not problems
 
 
-def _list_answers(lessons: Sequence[Lesson], linked: Sequence[linking.Work]) -> list[str]:
+def _list_answers(
+    lessons: Sequence[Lesson], linked: Sequence[linking.Work], saved_at: Mapping[str, float]
+) -> list[str]:
     """Print the answers to one lesson or the tour, and return their problems."""
     problems: list[str] = []
     if len(lessons) > 1:
@@ -258,21 +276,56 @@ def _list_answers(lessons: Sequence[Lesson], linked: Sequence[linking.Work]) -> 
         begun = [work for work in works if work.is_begun]
         for exercise in () if works else lesson.exercises:
             print(f"  {exercise.id} {exercise.title}: no answer (its notebook is not among the files)")
-        for work in begun or works[:1]:
+        newest_first = sorted(begun or works[:1], key=lambda work: -saved_at.get(work.parsed.path, 0))
+        for work in newest_first:
             if len(lessons) == 1:
                 print(f"\nIn {printable(work.parsed.path)}, the grader finds:")
-            problems += work.parsed.warnings
+            own = list(work.parsed.warnings)
             seen: set[str] = set()
             for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
                 found = f"no answer ({answer.missing})" if answer.missing else ", ".join(answer.takes)
                 if answer.missing == BY_HAND:
                     found = "for your instructor to mark"
                 modules = f", using {', '.join(sorted(answer.files))}" if answer.files else ""
-                print(f"  {exercise.id} {exercise.title}: {found}{modules}")
-                problems += _problems(answer, seen)
+                version = f", in {printable(work.parsed.path)}" if len(lessons) > 1 and len(begun) > 1 else ""
+                print(f"  {exercise.id} {exercise.title}: {found}{modules}{version}")
+                own += _problems(answer, seen)
+            if work is newest_first[0]:
+                problems += [f"{work.parsed.path}: {one}" for one in own] if len(begun) > 1 else own
+            else:  # An abandoned draft costs no points, so it must not stop the learner from submitting.
+                for problem in dict.fromkeys(own):
+                    print(f"  In this older version, {printable(advice.to_learner(problem))}")
         if len(begun) > 1:
-            print("\nOf these versions, the one with the most points counts.")
+            start = "\nOf these versions," if len(lessons) == 1 else "  Of these versions,"
+            print(f"{start} the one with the most points counts.")
+            problems += _split(lesson, newest_first)
     return problems
+
+
+def _split(lesson: Lesson, versions: Sequence[linking.Work]) -> list[str]:
+    """Return a problem unless one version answers every exercise that any of them answers."""
+    answered = [_answered(lesson, work) for work in versions]
+    fullest = max(answered, key=len)
+    elsewhere: dict[str, str] = {}
+    for work, exercises in zip(versions, answered, strict=True):
+        for exercise in exercises - fullest:
+            elsewhere.setdefault(exercise, work.parsed.path)
+    if not elsewhere:
+        return []
+    moves = ", and ".join(f"{exercise} from {path}" for exercise, path in sorted(elsewhere.items()))
+    target = versions[answered.index(fullest)].parsed.path
+    return [f"no single file has all your answers, and the grader counts only one; copy {moves} into {target}"]
+
+
+def _answered(lesson: Lesson, work: linking.Work) -> set[str]:
+    """Return the IDs of the exercises that a version answers."""
+    found = set()
+    for exercise, answer in zip(lesson.exercises, work.parsed.exercises, strict=True):
+        # Learners have no unedited copy of an instructor's question, so only its placeholder shows that it is blank.
+        is_blank = isinstance(exercise, Question) and conversion.CODE_STUB in answer.code
+        if answer.has_work and not is_blank:
+            found.add(exercise.id)
+    return found
 
 
 def _problems(answer: Assembled, seen: set[str]) -> Iterator[str]:

@@ -1,41 +1,86 @@
-"""Find the notebooks in a learner's folder that stand for a lesson, although the learner may have renamed them.
+"""Find the notebooks in a learner's folder that stand for a lesson, although the learner may have copied or moved them.
 
-If a lesson's notebook is missing or has no answer, the notebooks beside it that have one of its exercises count too.
+They are the lesson's own notebook, and each copy whose answers are not all in that notebook or in a newer copy.
 `pack` and the tests of a learner's answers both follow this rule, so that a learner submits what was tested.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
+from labsupport.checks import answer_files
 from labsupport.checks.exercise import Lesson
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.intake import ungraded
+from labsupport.grading.assembly.attempts import Attempt
+from labsupport.grading.assembly.written import written_answers
+from labsupport.grading.collect import MAX_VERSIONS
+from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.reader import CELL_ID
 from labsupport.lessons import catalogue
-from labsupport.questions.question import call_in
+from labsupport.publish import backups
+from labsupport.questions.question import SETUP_CELL, call_in, is_written
+
+NOT_SEARCHED = {*answer_files.COURSE_FOLDERS, *archives.SKIPPED, backups.FOLDER, "build", "node_modules"}
+MAX_DEPTH = 4  # A learner's files are searched in this many levels of subfolders.
+TOO_OLD = f"the grader reads only {MAX_VERSIONS} versions of a lesson, and it is older than the others"
+DAMAGED = "it cannot be read"
 
 
-def notebooks_of(pristine: Pristine, folder: Path) -> list[Path]:
-    """Return the existing notebooks that stand for a lesson. The one with the lesson's own name comes first."""
+class Selection(NamedTuple):
+    """The notebooks that stand for a lesson, its own first, and why any other copy with answers is left out."""
+
+    notebooks: list[Path]
+    left_out: dict[Path, str]
+
+
+def notebooks_of(pristine: Pristine, folder: Path) -> Selection:
+    """Return the existing notebooks that stand for a lesson."""
     original = folder / f"{pristine.lesson.notebook}.ipynb"
-    others = list(copies(pristine.lesson, folder))
-    if not original.is_file():
-        return [path for path in others if _may_have_answer(pristine, path)] or others
-    if not others or _may_have_answer(pristine, original):
-        return [original]
-    # `update` advises renaming a damaged notebook to get a new one, so such a copy must not stop `pack`.
-    return [original, *(path for path in others if _may_have_answer(pristine, path, if_unreadable=False))]
+    chosen = [original] if original.is_file() else []
+    newest_first = sorted(copies(pristine.lesson, folder), key=lambda path: -path.stat().st_mtime)
+    if not newest_first:
+        return Selection(chosen, {})
+    known = [_answers(pristine, path) or set() for path in chosen]
+    left_out = {}
+    for path in newest_first:
+        answers = _answers(pristine, path)
+        if answers is None:
+            # `update` advises renaming a damaged notebook to get a new one, so such a copy must not stop `pack`.
+            left_out[path] = DAMAGED
+        elif not answers or any(answers <= others for others in known):
+            continue
+        elif len(chosen) == MAX_VERSIONS:
+            left_out[path] = TOO_OLD
+        else:
+            chosen.append(path)
+            known.append(answers)
+    if not chosen:  # The caller then reports that the renamed notebook is blank or damaged.
+        return Selection([*left_out] or newest_first[:1], {})
+    return Selection(chosen, left_out)
 
 
 def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:
-    """Yield the learner's own notebooks, beside the place of a lesson's notebook, that have one of its exercises."""
+    """Yield the learner's own notebooks that have one of a lesson's exercises, in or below the folder of notebooks."""
     given = {folder / f"{one.notebook}.ipynb" for one in (lesson, *catalogue.assignable(), *catalogue.UNGRADED)}
-    for path in sorted((folder / lesson.notebook).parent.glob("*.ipynb")):
-        if path not in given and not path.name.startswith(".") and has_exercise(lesson, path):
+    paths = [path for path in own_files(folder) if path.suffix == ".ipynb"]
+    if folder.name == "lessons":  # JupyterLab's "Save As" puts a name without a folder there.
+        paths += folder.parent.glob("[!.]*.ipynb")
+    for path in sorted(set(paths) - given):
+        if has_exercise(lesson, path):
             yield path
+
+
+def own_files(folder: Path) -> Iterator[Path]:
+    """Yield the files in and below a folder, without hidden ones, backups and those of the course's tools."""
+    for here, subfolders, names in os.walk(folder):
+        subfolders[:] = [name for name in subfolders if name not in NOT_SEARCHED and not name.startswith(".")]
+        if "pyvenv.cfg" in names or len(Path(here).relative_to(folder).parts) == MAX_DEPTH:
+            subfolders.clear()
+        yield from (Path(here, name) for name in names if not name.startswith("."))
 
 
 def has_exercise(lesson: Lesson, path: Path) -> bool:
@@ -47,13 +92,24 @@ def has_exercise(lesson: Lesson, path: Path) -> bool:
         return False
     except notebooks.Unreadable:
         return ungraded.has_task(lesson, {found.decode() for found in CELL_ID.findall(data)})
-    return ungraded.has_task(lesson, {cell.name for cell in cells}, {call_in(cell.source) for cell in cells})
+    names = {cell.name for cell in cells}
+    is_quiz = SETUP_CELL.format(number=lesson.number) in names  # All its answers may be written ones.
+    return is_quiz or ungraded.has_task(lesson, names, {call_in(cell.source) for cell in cells})
 
 
-def _may_have_answer(pristine: Pristine, path: Path, if_unreadable: bool = True) -> bool:
-    """Return whether a notebook has an answer. By default, an unreadable one counts, so that it is reported."""
+def _answers(pristine: Pristine, path: Path) -> set[tuple[str, ...]] | None:
+    """Return everything in a notebook that can earn points, or None if the notebook cannot be read."""
     try:
-        cells, _ = notebooks.read(path.read_bytes())
+        document = notebooks.parse(path.read_bytes())
     except (OSError, notebooks.Unreadable):
-        return if_unreadable
-    return any(answer.has_work for answer in pristine.assemble(pristine.recognized(cells)))
+        return None
+    found: set[tuple[str, ...]] = set()
+    for answer in pristine.assemble(pristine.recognized(document.cells)):
+        if answer.has_work:
+            for attempt in (Attempt(answer.parts, answer.files, answer.code), *answer.alternatives):
+                found.add((answer.exercise, *(part.source for part in attempt.parts), *attempt.files.values()))
+    found |= {(one.cell, one.text) for one in written_answers(pristine.prose, document.prose) if one.text}
+    if any(map(is_written, pristine.lesson.exercises)):  # Any cell that the learner adds can be part of such an answer.
+        given = {cell.id for cell in (*pristine.cells, *pristine.prose)}
+        found |= {(cell.source,) for cell in document.in_order if cell.id not in given and cell.source.strip()}
+    return found

@@ -7,6 +7,7 @@ and an unrelated cell that fails or never ends has no effect on it.
 from __future__ import annotations
 
 import dataclasses
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -41,7 +42,7 @@ class Candidate:
         may_be_untouched: Whether the verdict *not started* means that the learner has not worked on the exercise.
         cell_timeout_s: The time after which a cell is interrupted.
         history: The learner's earlier checks, with which the result is compared.
-        renamed: The name of the answer's notebook, if that is not the lesson's own.
+        renamed: The path of the answer's notebook, seen from the lesson's own, if it is another one.
     """
 
     call: str
@@ -78,9 +79,9 @@ def find(folder: Path, lesson: Lesson, exercise: Exercise) -> Answers:
             found.candidates.append(_in_file(exercise, str(path), is_untouched))
 
     original = folder / f"{lesson.notebook}.ipynb"
-    for notebook in renamed.notebooks_of(whole, folder) or [original]:
+    for notebook in renamed.notebooks_of(whole, folder).notebooks or [original]:
         saved = _saved_in(notebook, pristine, exercise, names)
-        name = "" if notebook == original else notebook.name
+        name = "" if notebook == original else os.path.relpath(notebook, original.parent)
         found.candidates += [dataclasses.replace(one, renamed=name) for one in saved.candidates]
         if not name or renamed.has_exercise(pristine.lesson, notebook):  # A scratch notebook has only some exercises.
             found.problems += saved.problems

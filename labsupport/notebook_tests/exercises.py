@@ -105,20 +105,22 @@ class _Renamed:
     """A plugin that names the notebooks which were tested in place of the course's own."""
 
     def __init__(self) -> None:
-        self._copies: dict[str, set[str]] = {}
+        self._copies: dict[str, dict[str, str]] = {}
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         for name, value in report.user_properties:
             if name == RENAMED:
-                original, _, copy = str(value).partition("/")
-                self._copies.setdefault(original, set()).add(copy)
+                original, exercise, copy = str(value).split("/", 2)
+                self._copies.setdefault(original, {})[exercise] = copy
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         for original, copies in self._copies.items():
-            line = f"Tested {' and '.join(sorted(copies))}, because {original} is missing or has no answer."
-            if len(copies) > 1:
-                line += " The grader counts only the notebook with the most points, so put all your answers in one."
-            terminalreporter.write_line(line, yellow=True)
+            places = ", and ".join(f"to {exercise} is in {copy}" for exercise, copy in sorted(copies.items()))
+            terminalreporter.write_line(
+                f"Your best answer {places}, not in {original}. "
+                "The grader counts only the notebook with the most points, so keep all your answers in one.",
+                yellow=True,
+            )
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -141,7 +143,7 @@ def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -
         best = Result(Outcome.UNKNOWN, str(error))
     if best.renamed:
         original = f"{Path(lesson.notebook).name}.ipynb"
-        request.node.user_properties.append((RENAMED, f"{original}/{printable(best.renamed)}"))
+        request.node.user_properties.append((RENAMED, f"{original}/{exercise.id}/{printable(best.renamed)}"))
     if best.outcome is Outcome.UNKNOWN:
         pytest.fail(best.text, pytrace=False)
     return best

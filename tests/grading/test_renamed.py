@@ -1,5 +1,6 @@
-"""`pack` and the tests of answers use the same notebooks: the original if it has an answer, and else its copies."""
+"""`pack` and the tests of answers use the same notebooks: the original, and its copies with other answers."""
 
+import os
 import random
 import shutil
 import zipfile
@@ -52,7 +53,7 @@ def packed(name):
 
 
 @pytest.mark.parametrize("seed", range(16))
-def test_an_answer_is_packed_and_tested_wherever_it_is_unless_the_original_has_one(lessons, seed):
+def test_every_distinct_answer_is_packed_and_tested_once_wherever_it_is(lessons, seed):
     draw = random.Random(seed)
     exercise = catalogue.find([*NOTEBOOKS][seed % 2])
     original = lessons / NOTEBOOKS[exercise.id]
@@ -60,17 +61,65 @@ def test_an_answer_is_packed_and_tested_wherever_it_is_unless_the_original_has_o
     save(original, exercise.id, state)
     others = {"mine [ada].ipynb": draw.choice(["right", "half-finished"]), "Untitled.ipynb": "scratch"}
     others[f"{original.stem}-Copy1.ipynb"] = draw.choice(["blank", "right", "empty"])
-    for name, other in others.items():
-        save(original.with_name(name), exercise.id, other)
-    answered = {name for name, other in others.items() if other in ("right", "half-finished")}
-    expected = answered if state in ("missing", "blank") else set()
+    newest = {}
+    for age, (name, other) in enumerate(others.items()):
+        folder = draw.choice([original.parent, lessons / "old/week 1", lessons.parent])
+        folder.mkdir(parents=True, exist_ok=True)
+        save(folder / name, exercise.id, other)
+        os.utime(folder / name, (0, 1000 - age))
+        newest.setdefault(other, name)
+    for ignored in (lessons / ".ipynb_checkpoints", lessons.parent / "backups/2027-01-11_101500/lessons"):
+        ignored.mkdir(parents=True)
+        save(ignored / "ignored.ipynb", exercise.id, "right")
+    expected = {name for other, name in newest.items() if other in {"right", "half-finished"} - {state}}
 
     number = catalogue.lesson_of(exercise.id)
     files = packed(catalogue.name_of(number))
-    assert (files & {*others}, original.name in files) == (expected, state != "missing")
+    assert (files & {*others, "ignored.ipynb"}, original.name in files) == (expected, state != "missing")
     [lesson] = [one for one in catalogue.assignable() if one.number == number]
     found = answers.find(lessons, lesson, exercise)
-    assert ({one.renamed for one in found.candidates} - {""}, found.problems) == (expected, [])
+    assert ({os.path.basename(one.renamed) for one in found.candidates} - {""}, found.problems) == (expected, [])
+
+
+def pack(capsys, name="00"):
+    status = cli.main(["pack", name, "--out", "work.zip"])
+    return status, capsys.readouterr().out
+
+
+def save_version(lessons, name, saved_at, **cells):
+    path = shutil.copy(given.path(f"lessons/{NOTEBOOKS['00.1']}"), lessons / name)
+    edit(path, **cells)
+    os.utime(path, (0, saved_at))
+
+
+def test_pack_refuses_to_call_answers_in_two_copies_ready(lessons, capsys):
+    solved = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])
+    first, second = ({cell: solved[cell]} for cell in ("x-00-1", "x-00-2"))
+    save_version(lessons, NOTEBOOKS["00.1"], 1, **first)
+    save_version(lessons, "final.ipynb", 2, **second)
+    status, printed = pack(capsys)
+    assert status == 1 and f"copy 00.1 from {NOTEBOOKS['00.1']} into final.ipynb" in printed
+    save_version(lessons, "final.ipynb", 2, **first, **second)
+    assert pack(capsys)[0] == 0
+
+
+def test_pack_takes_the_newest_copies_that_the_grader_reads_and_names_the_rest(lessons, capsys):
+    right = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"]
+    for number in range(11):
+        save_version(lessons, f"v{number}.ipynb", number, **{"x-00-1": f"{right}\n    attempt = {number}"})
+    status, printed = pack(capsys)
+    assert packed("00") == {NOTEBOOKS["00.1"], *(f"v{number}.ipynb" for number in range(2, 11))}
+    assert status == 0 and "Left out v0.ipynb" in printed and "Left out v1.ipynb" in printed
+
+
+@pytest.mark.parametrize("is_newest", [False, True])
+def test_a_syntax_error_stops_pack_only_in_the_newest_copy(lessons, capsys, is_newest):
+    right = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"]
+    save_version(lessons, NOTEBOOKS["00.1"], 2, **{"x-00-1": right})
+    save_version(lessons, "draft.ipynb", 3 if is_newest else 1, **{"x-00-1": f"{right}\n    if:"})
+    status, printed = pack(capsys)
+    assert status == is_newest and "not valid Python" in printed
+    assert ("Warning: draft.ipynb: " in printed) == is_newest
 
 
 def test_a_renamed_notebook_without_an_answer_is_not_missed(lessons):
@@ -86,9 +135,10 @@ def test_a_damaged_renamed_notebook_is_reported(lessons, capsys):
     assert "mine.ipynb cannot be graded" in capsys.readouterr().err
 
 
-def test_a_damaged_notebook_that_was_renamed_to_get_a_new_one_is_ignored(lessons):
+def test_a_damaged_notebook_that_was_renamed_to_get_a_new_one_is_only_named(lessons, capsys):
     (lessons / "tour/damaged.ipynb").write_bytes((lessons / STORES).read_bytes()[:-100])
     assert "damaged.ipynb" not in packed("tour")
+    assert "damaged.ipynb, because it cannot be read" in capsys.readouterr().out
     assert not answers.find(lessons, catalogue.TOUR[3], catalogue.find("T.4")).problems
 
 
@@ -105,7 +155,7 @@ def test_pytest_tests_a_renamed_notebook_of_the_tour_and_names_it(tmp_path):
     save(course / "lessons" / STORES, "T.4", "missing")
     done = run(course, "-m", "labsupport", "pytest", "lessons", "-k", "T.4 or T.5")
     assert outcomes(done.stdout) == {"T.4": "PASSED", "T.5": "SKIPPED"}, done.stdout + done.stderr
-    assert done.stdout.count("Tested ada.ipynb, because 4_key_value_stores.ipynb is missing or has no answer.") == 1
+    assert done.stdout.count("Your best answer to T.4 is in ada.ipynb, not in 4_key_value_stores.ipynb.") == 1
 
 
 def test_pytest_warns_that_answers_in_two_copies_do_not_add_up(tmp_path):
@@ -114,5 +164,5 @@ def test_pytest_warns_that_answers_in_two_copies_do_not_add_up(tmp_path):
         copy = shutil.copy(course / "lessons/04_nats.ipynb", course / f"lessons/{name}.ipynb")
         edit(copy, **{f"x-{exercise.replace('.', '-')}": f"def {catalogue.find(exercise).takes[0]}(:"})
     done = run(course, "-m", "labsupport", "pytest", "lessons", "-k", "04.1 or 04.2")
-    assert "Tested a.ipynb and b.ipynb, because" in done.stdout, done.stdout + done.stderr
-    assert "put all your answers in one" in done.stdout
+    assert "to 04.1 is in a.ipynb, and to 04.2 is in b.ipynb" in done.stdout, done.stdout + done.stderr
+    assert "keep all your answers in one" in done.stdout

@@ -1,6 +1,7 @@
 """An edition of an instructor's questions leads to them, after the tour if that was chosen, and never to lesson 00."""
 
 import re
+import shutil
 import zipfile
 
 import nbformat
@@ -69,6 +70,16 @@ def test_a_workshop_ends_with_the_questions_and_both_are_graded(own, tmp_path):
     labsupport("pack", "tour", "60", "--out", tmp_path / "class" / "ada.zip", cwd=course)
     printed = labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", own, "--jobs", 1, status=1)
     assert "2 of 10 so far" in printed and "left to mark: 1" in printed and "undecided" not in printed
+
+
+def test_pack_takes_a_copy_whose_only_news_is_a_written_answer(own, tmp_path):
+    lessons = shutil.copytree(own / "lessons", tmp_path / "lessons")
+    save(lessons / "essay.ipynb", answered(lessons / NAME, {"essay": "Any two meet."}))
+    save(lessons / NAME, answered(lessons / NAME, {"60.1": MAJORITY}))
+    printed = labsupport("pack", "60", cwd=lessons, status=1)
+    assert "no single file has all your answers" in printed and "essay.ipynb" in printed
+    save(lessons / "essay.ipynb", answered(lessons / NAME, {"essay": "Any two meet."}))
+    assert "In essay.ipynb" in labsupport("pack", "60", cwd=lessons)
 
 
 def test_the_review_of_a_workshop_goes_on_to_the_mistakes_in_the_tour(own, tmp_path):
