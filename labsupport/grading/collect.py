@@ -18,7 +18,7 @@ from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Defect
 from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.execution.orders import Order, Runner
-from labsupport.grading.intake import advice, linking, submissions
+from labsupport.grading.intake import advice, backed_up, linking, submissions
 from labsupport.grading.intake.contents import FileContents, FileRequest, Refusal
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.submissions import HandIn, Owner
@@ -108,11 +108,14 @@ class Refused(NamedTuple):
         return about(self.hand_in.owner.name, about(self.name, self.why))
 
 
-def parse(found: Sequence[HandIn], files: Files, stops: Collection[str] = ()) -> tuple[list[Notebook], list[Refused]]:
+def parse(
+    found: Sequence[HandIn], files: Files, stops: Collection[str] = (), knows_backups: bool = True
+) -> tuple[list[Notebook], list[Refused]]:
     """Read the submitted files. Return the notebooks and projects in them, and the files that cannot be graded.
 
     Args:
         stops: The numbers of the tour's notebooks that are assigned.
+        knows_backups: Whether to leave out a learner's backups of the lessons that another file answers.
     """
     python_files = _python_files(found, files)
     project_files = {one for one, contents in python_files.items() if contents.notebooks or contents.refused}
@@ -122,6 +125,9 @@ def parse(found: Sequence[HandIn], files: Files, stops: Collection[str] = ()) ->
     for one in found:
         if not (one.lms and one.lms.is_receipt) or one in contents:
             by_owner.setdefault(one.owner, {})[one] = contents.get(one) or FileContents(unread=(_own_path(one),))
+    if knows_backups:
+        by_owner = {owner: backed_up.without_spares(submitted) for owner, submitted in by_owner.items()}
+        contents = {one: by_owner[one.owner][one] for one in contents}
     notebooks = [_notebook(work) for submitted in by_owner.values() for work in linking.link(submitted)]
     # Every course folder has the primer and the tour. Unassigned, they are reported once, in place of a lesson.
     settled = {(one.owner, one.hand_in.export) for one in notebooks}

@@ -9,6 +9,7 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 5   The ledger has the learners' identities, and changes.csv can hold marks. Format 4 needs no conversion.
     format 6   A verdict can list its stages. One without them keeps the credit for its test cases.
     format 7   A line of changes.csv can name a version of the work. One that names none keeps its meaning.
+               The recorded class lists are in UTF-8; see `recoding`.
 
 A migration from a format before 4 first copies the old files to ``format-N/``. Every migration replaces the journal
 last, in one atomic step. If it is interrupted, the folder still has its old format, and the next run starts it again.
@@ -29,7 +30,7 @@ from typing import Any
 from labsupport import formats
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import journal, ownership
+from labsupport.grading import journal, ownership, recoding
 from labsupport.grading.intake import instructor
 from labsupport.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
@@ -114,6 +115,7 @@ def _migrate(folder: Path, found: int) -> None:
         return
     _back_up(folder, folder / f"format-{found}")
     _recover_changes(folder, found)
+    recoding.store_tables_as_utf8(folder)
     converted = {journal.FORMAT: found, journal.FIRST_FORMAT: found} | entries(folder / journal.FILE_NAME)
     converted[journal.FORMAT] = formats.RESULTS.current
     write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in converted.items()))
@@ -121,6 +123,7 @@ def _migrate(folder: Path, found: int) -> None:
 
 def _to_format_7(folder: Path) -> None:
     """Convert a term's record of format 4, 5 or 6. After an interruption, each step runs again on its own result."""
+    recoding.store_tables_as_utf8(folder)
 
 
 def entries(path: Path) -> dict[str, Any]:

@@ -104,7 +104,7 @@ class Run:
         return {learner.name: learner.points for learner in self.results.learners if not learner.open}
 
     def rows(self, name: str) -> list[list[str]]:
-        with (self.out / name).open(encoding="utf-8", newline="") as file:
+        with (self.out / name).open(encoding="utf-8-sig", newline="") as file:
             return list(csv.reader(file))
 
     def column(self, title: str = "lesson 00") -> dict[str, str]:

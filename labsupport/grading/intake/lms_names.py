@@ -37,6 +37,7 @@ BRIGHTSPACE = re.compile(
     r"(?P<id>\d+)-\d+ - (?:(?P<username>\S*\d\S*) - )?(?P<name>.+?) ?- "
     r"(?P<time>(?:(?! - ).)*?\b20\d\d\b.*?)(?: - (?P<file>.+))?"
 )
+FRENCH_CLOCK = re.compile(r"\b(\d\d?)\s?h\s?(\d\d)$")  # Brightspace writes 9:15 as "09 h 15".
 DATE = re.compile(r"20\d\d_(?:0[1-9]|1[0-2])_[0-3]\d(?!\d)|20\d\d(?:0[1-9]|1[0-2])[0-3]\d_[0-2]\d[0-5]\d")
 GROUP_NAME = re.compile(r"(?:^|\s)(?:team|group|gruppe|groupe|grupo|gruppo|groep|[eé]quipe|equipo)(?:\b|\d)", re.I)
 MAX_GROUP_NUMBER_DIGITS = 3  # A number with more digits than this is not part of a group's name.

@@ -6,32 +6,23 @@ submissions they are parsed outside the sandbox.
 
 from __future__ import annotations
 
-import codecs
 import csv
 import dataclasses
 import io
 import re
 import unicodedata
-import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.errors import LearnerError
+from labsupport.grading.intake import table_text, workbooks
+from labsupport.grading.intake.table_text import SAVE_AS_UTF8
 
 SEPARATORS = ",;\t|"
 MAX_TITLE_ROWS = 30
-SAVE_AS_UTF8 = 'save it as "CSV UTF-8" or as an .xlsx workbook'
 ZIP_MAGIC = b"PK\x03\x04"
 OLD_EXCEL_MAGIC = b"\xd0\xcf\x11\xe0"
-BYTE_ORDER_MARKS = {  # The UTF-32 byte order mark starts with the UTF-16 one, so UTF-32 is tested first.
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
-# This matches the garbled characters that appear when text in another legacy encoding is decoded as Windows-1252.
-NOT_WESTERN = re.compile(r"[^\x00-\x7f]{4}|[ƒ†‡ˆ‰˜Ÿ¤¦¨¬¯¸]|[a-z][ŠŒŽÀ-Þ‘]|[A-Za-z][£¥³¹¾±¶][a-z]")
 SEPARATOR_LINE = re.compile(r'"?sep=(.)"?[,;\t]*(?=[\r\n])', re.IGNORECASE)
 INVISIBLE = dict.fromkeys(map(ord, "\ufeff\u200b\u200e\u200f\u202a\u202c\u2060\x1a"))
 NUMBER = re.compile(r"[+-]?(?:\d+[.,]?\d*|[.,]\d+)(?:[eE][+-]?\d{1,2})?")
@@ -83,6 +74,7 @@ def read(path: Path, score: HeaderScore, expected: str) -> Table:
         LearnerError: The file cannot be read, or has no such header.
     """
     try:
+        workbooks.refuse_if_too_large(path, path.stat().st_size)
         data = path.read_bytes()
     except OSError as error:
         raise LearnerError(f"{path} cannot be opened: {error.strerror}.", do="check the file's path") from None
@@ -99,7 +91,7 @@ def read(path: Path, score: HeaderScore, expected: str) -> Table:
             return next(iter(tables.values()))
         rows = next(iter(sheets.values()), [])
     else:
-        text = _decoded(path, data)
+        text = table_text.decoded(path, data).text
         if table := _text_table(path, text, score):
             return table
         rows = _rows(path, text, ",")
@@ -118,7 +110,7 @@ def rewritten(
     data = path.read_bytes()
     if not table.separator:
         return _rewritten_workbook(path, table, header, replaced, added)
-    text = _decoded(path, data)
+    text = table_text.decoded(path, data).text
     declared = found[0] if (found := SEPARATOR_LINE.match(text)) else ""
     output = io.StringIO()
     writer = csv.writer(output, delimiter=table.separator)
@@ -129,29 +121,24 @@ def rewritten(
         elif row.line not in replaced or any(replaced[row.line]):
             writer.writerow(replaced.get(row.line, row.cells))
     writer.writerows(added)
-    text = declared + output.getvalue()
-    return text.encode("utf-8" if text.isascii() else "utf-8-sig")  # Excel recognizes UTF-8 by the byte order mark.
+    return table_text.for_excel(declared + output.getvalue())
 
 
 def _rewritten_workbook(
     path: Path, table: Table, header: list[str], replaced: Mapping[int, list[str]], added: Sequence[list[str]]
 ) -> bytes:
-    import openpyxl
-
     data = path.read_bytes()
-    workbook = openpyxl.load_workbook(io.BytesIO(data))
-    if any(cell.data_type == "f" for sheet in workbook.worksheets for row in sheet.rows for cell in row):
-        raise LearnerError(
-            f"{path} has formulas, whose values an edit would lose.", do="replace them with their values"
-        )
+    changes = {}
     for title, rows in _sheets(path, data).items():
         if headers := {row.line: header for row in rows if _header(row) == table.header}:
-            for line, cells in {**headers, **replaced, **dict(enumerate(added, len(rows) + 1))}.items():
-                for column, text in enumerate(cells, 1):
-                    workbook[title].cell(line, column).value = text or None
-    output = io.BytesIO()
-    workbook.save(output)
-    return output.getvalue()
+            changes[title] = {**headers, **replaced, **dict(enumerate(added, rows[-1].line + 1))}
+    return workbooks.edited(path, data, changes)
+
+
+def as_text(path: Path) -> table_text.Decoded | None:
+    """Return the text of a table that `read` accepts, or None if it is a workbook."""
+    data = path.read_bytes()
+    return None if data.startswith(ZIP_MAGIC) else table_text.decoded(path, data)
 
 
 def number(text: str) -> float | None:
@@ -244,58 +231,6 @@ def _refuse_unclosed_quote(path: Path, text: str, table: Table) -> None:
                 ) from None
 
 
-def _decoded(path: Path, data: bytes) -> str:
-    encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
-    if not encoding and b"\0" in data:
-        # UTF-16 has a null byte in each ASCII character, so every line break is next to one.
-        if b"\0\n" not in data and b"\n\0" not in data and b"\r\0" not in data:
-            line_number = data.count(b"\n", 0, data.index(0)) + 1
-            raise LearnerError(f"{path}, line {line_number} contains a null byte.", do=SAVE_AS_UTF8)
-        encoding = "utf-16-le" if data[1::2].count(0) > data[::2].count(0) else "utf-16-be"
-    if not encoding:
-        # Each line is decoded separately, because a line that another program appended may have another encoding.
-        lines = data.removeprefix(codecs.BOM_UTF8).splitlines(keepends=True)
-        return "".join(_decoded_line(path, line_number, line) for line_number, line in enumerate(lines, 1))
-    try:
-        return data.decode(encoding)
-    except UnicodeDecodeError:
-        raise LearnerError(f"{path} is neither a text file nor an .xlsx workbook.", do=SAVE_AS_UTF8) from None
-
-
-def _decoded_line(path: Path, line_number: int, line: bytes) -> str:
-    try:
-        return line.decode("utf-8")
-    except UnicodeDecodeError:
-        text = line.decode("cp1252", "replace")
-    if "\ufffd" in text or NOT_WESTERN.search(text):
-        raise LearnerError(
-            f"{path}, line {line_number} is in an encoding other than UTF-8, UTF-16 or Windows-1252.", do=SAVE_AS_UTF8
-        )
-    return text
-
-
 def _sheets(path: Path, data: bytes) -> dict[str, list[Row]]:
     """Return the rows of each visible sheet of a workbook, by the sheet's title."""
-    import openpyxl  # The import is slow, and most runs do not need it.
-
-    try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # The warnings are about styles and other features that hold no data.
-            values = openpyxl.load_workbook(io.BytesIO(data), data_only=True)
-    except Exception:  # The library raises errors of many types for a file that is not a workbook.
-        raise LearnerError(
-            f"{path} is not an .xlsx workbook.",
-            cause="it is an OpenDocument or Numbers file, another zip file, or damaged",
-            do=SAVE_AS_UTF8,
-        ) from None
-    return {
-        sheet.title: [Row(line, [_cell_text(value) for value in cells]) for line, cells in enumerate(sheet.values, 1)]
-        for sheet in values.worksheets
-        if sheet.sheet_state == "visible"
-    }
-
-
-def _cell_text(value: object) -> str:
-    if isinstance(value, float):
-        return f"{value:.15g}"
-    return "" if value is None else str(value)
+    return {title: [Row(*row) for row in rows.items()] for title, rows in workbooks.sheets(path, data).items()}

@@ -27,7 +27,7 @@ from typing import NamedTuple
 from labsupport.errors import LearnerError
 from labsupport.grading import records
 from labsupport.grading.assembly import projects
-from labsupport.grading.intake import archives, lms_names, ungraded
+from labsupport.grading.intake import archives, backed_up, lms_names, ungraded
 from labsupport.grading.intake.archives import SKIPPED
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.names import Match, NameIndex, printable
@@ -214,6 +214,7 @@ def find(
     lessons: Collection[str],
     roster: Roster = NO_ROSTER,
     ignored: Path | None = None,
+    knows_backups: bool = True,
 ) -> list[HandIn]:
     """Return all submitted files, each with the learner or group that submitted it.
 
@@ -223,6 +224,7 @@ def find(
         lessons: The names of the lessons' notebooks, without the extension.
         roster: The class list, which is used to recognize folders that are named after learners.
         ignored: A folder whose files are not submissions.
+        knows_backups: Whether the dated folders in a learner's backups/ name no learner.
 
     Raises:
         LearnerError: A place does not exist.
@@ -244,11 +246,17 @@ def find(
     found = []
     for root, files in roots.items():
         files = [file._replace(members=_members(file.path, members.get(file.path, ()))) for file in files]
+        files = list(map(_undated, files)) if knows_backups else files
         named_archives = {file.path: file for file in files if file.path in places and file.members}
         for path, archive in zip(map(Path, named_archives), named_archives.values(), strict=True):
             found += walk.root(archive.members, str(path.resolve()), EXTENSION.sub("", path.name))
         found += walk.root([file for file in files if file.path not in named_archives], str(root), root.name)
     return found
+
+
+def _undated(file: _File) -> _File:
+    parts = tuple(backed_up.undated("/".join(file.parts)).split("/"))
+    return file._replace(parts=parts, members=list(map(_undated, file.members)))
 
 
 def owners(names: Sequence[str], outer: str, lessons: Collection[str], roster: Roster = NO_ROSTER) -> list[HandIn]:

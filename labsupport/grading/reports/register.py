@@ -9,7 +9,7 @@ from pathlib import Path
 from labsupport.grading.collect import Notebook, Refused
 from labsupport.grading.intake.names import printable
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports.tables import as_text, write_csv
+from labsupport.grading.reports.tables import write_for_people
 from labsupport.grading.results import Change
 
 HISTORY = "history.csv"
@@ -31,5 +31,5 @@ def write(
         copy = printable(file.path.removeprefix(prefix))
         rows.append([file.owner.name, name, one.name, time, file.id, file.source, copy])
     header = ["learner", "assignment", "file", "submitted", "id", "download", "copy"]
-    write_csv(folder / SUBMISSIONS, [header, *(list(map(as_text, row)) for row in sorted(rows))])
-    write_csv(folder / HISTORY, [Change._fields, *(list(map(as_text, change)) for change in history)])
+    write_for_people(folder / SUBMISSIONS, [header, *sorted(rows)])
+    write_for_people(folder / HISTORY, [Change._fields, *history])

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.files import write_atomically
-from labsupport.grading.intake import advice
+from labsupport.grading.intake import advice, table_text
 from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Learner, Paper, Results, file_names
 
@@ -27,7 +27,7 @@ FORMULA_START = re.compile(r"(^|[;\r\n\t])(?=\s*[=+@-])")
 
 def write(results: Results, folder: Path, stamps: Stamps) -> None:
     """Write ``grades.csv``, ``grades.json``, and Gradescope's results for each learner whose marks are final."""
-    write_csv(folder / "grades.csv", [[as_text(cell) for cell in row] for row in grades_table(results)])
+    write_for_people(folder / "grades.csv", grades_table(results))
     named = zip(results.learners, file_names(results.learners), strict=True)
     final = {name: one for one, name in named if not one.open and not all(paper.excused for paper in one.papers)}
     write_folder(folder / GRADESCOPE_FOLDER, ".json", final, lambda one: _json(gradescope_results(one)), stamps)
@@ -56,10 +56,19 @@ def _json(document: object) -> str:
 
 
 def write_csv(path: Path, rows: Iterable[Sequence[Any]]) -> None:
-    """Write rows to a CSV file in UTF-8, without changing any cell."""
+    """Write rows to a CSV file for an LMS: in plain UTF-8, and without changing any cell."""
+    write_atomically(path, _csv(rows))
+
+
+def write_for_people(path: Path, rows: Iterable[Sequence[Any]]) -> None:
+    """Write rows to a CSV file that a spreadsheet opens with the right accents, and without any formula."""
+    write_atomically(path, table_text.for_excel(_csv(list(map(as_text, row)) for row in rows)))
+
+
+def _csv(rows: Iterable[Sequence[Any]]) -> str:
     text = io.StringIO()
     csv.writer(text).writerows(rows)
-    write_atomically(path, text.getvalue())
+    return text.getvalue()
 
 
 def read_csv(path: Path) -> list[list[str]]:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import hashlib
+import os
 from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
-from labsupport.grading.intake import roster
+from labsupport.grading.intake import roster, spreadsheets, table_text
 from labsupport.grading.intake.people import People
 from labsupport.grading.term.downloads import RECORD, Download
 
@@ -28,6 +29,7 @@ class ClassLists:
 
     Attributes:
         name: The name of the current list, or an empty string.
+        warnings: What the instructor should check in a list that is new to the record.
         everybody: The learners on all these lists. See `People.everybody`.
     """
 
@@ -36,16 +38,27 @@ class ClassLists:
         self._read = {"": roster.NO_ROSTER}
         self._contents = b""
         self.name = previous if path else ""
+        self.warnings: list[str] = []
         if path and (path.exists() or not previous):
-            current = roster.read(path)
-            self._contents = path.read_bytes()
-            self.name = name_of(path)
-            self._read[self.name] = current
+            self._add(path)
         self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))
         people = People()
         for name in self.history:
             self._read[name] = people.link(name, self[name])
         self.everybody = people.everybody(self.current)
+
+    def _add(self, path: Path) -> None:
+        """Make a file the current list. One that is on record keeps its reading, because the copy is in UTF-8."""
+        if os.path.isfile(path) and os.access(path, os.R_OK) and (self._folder / (name := name_of(path))).exists():
+            self.name = name
+            return
+        current = roster.read(path)
+        self.name = name_of(path)
+        self._read[self.name] = current
+        self._contents = path.read_bytes()
+        if decoded := spreadsheets.as_text(path):
+            self._contents = decoded.text.encode()
+            self.warnings = table_text.note(path, decoded)
 
     def __getitem__(self, name: str) -> roster.Roster:
         if name not in self._read:

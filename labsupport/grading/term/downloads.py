@@ -47,6 +47,8 @@ class Download:
         worksheets: The Moodle worksheets that were passed with it, which state the times of submission.
         submitted: The time of submission that the instructor stated, in ISO 8601.
         not_for: The milestones that it does not count for, because it was passed again for the lesson's other ones.
+        is_recent: Whether it came on record in results format 7 or later. An earlier download keeps its reading, in
+            which a learner's backups/ are attempts, and a French time in a Brightspace name is unknown.
     """
 
     id: str
@@ -61,6 +63,7 @@ class Download:
     worksheets: tuple[str, ...] = ()
     submitted: str = ""
     not_for: tuple[str, ...] = ()
+    is_recent: bool = False
 
     @property
     def is_whole(self) -> bool:
@@ -115,7 +118,9 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
             files = {name: _digest(source / name) for name in sorted(names)}
             key = hashlib.sha256(records.dumps([source.name, files, is_archive]).encode()).hexdigest()[:12]
             number = 1 + max((one.number for one in self._current.values()), default=0)
-            download = self._current.get(key) or Download(key, "", source.name, files, is_archive, number)
+            download = self._current.get(key) or Download(
+                key, "", source.name, files, is_archive, number, is_recent=True
+            )
             if key not in self._current:
                 shutil.rmtree(self._folder / key, ignore_errors=True)  # A killed run may have left a part of it.
             with disk_errors_explained("copying the submissions", self._folder):
@@ -137,7 +142,7 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
                 is_part
                 and not has_time
                 and (old.exercises, old.is_limited) == (download.exercises, download.is_limited)
-                and old.not_for == download.not_for
+                and (old.not_for, old.is_recent) == (download.not_for, download.is_recent)
                 and (not groups(old) or groups(old) == groups(download))
             ):
                 lists = (*(name for name in old.class_lists if name not in download.class_lists), *download.class_lists)

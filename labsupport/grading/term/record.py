@@ -13,7 +13,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading import collect, dates
 from labsupport.grading.gradebook import Carried, Filed, Gradebook
-from labsupport.grading.intake import instructor, mark_tables
+from labsupport.grading.intake import instructor, mark_tables, spreadsheets, table_text
 from labsupport.grading.intake.changes_table import ChangesTable
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.people import Addressees
@@ -104,6 +104,7 @@ class Term:
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         self.lists = ClassLists(out, class_list, previous if is_same_list else "", [*history, previous])
+        self._warnings += self.lists.warnings
         # The list on record says nothing new, even if restoring a backup has given its file a later date.
         has_arrived = bool(options.roster) or self.lists.name != previous
         self._list_saved_at = _saved_at(class_list) if has_arrived and self.lists.current.is_canvas else 0.0
@@ -575,7 +576,7 @@ class Term:
         is_validation = not self._named and (not found.learners or self._journal.get(PLAN, str) != repr(plan))
         found = dataclasses.replace(
             found,
-            problems=(*self._warnings, *found.problems, *typed_totals),
+            problems=(*self._warnings, *self._encodings(), *found.problems, *typed_totals),
             unresolved=(*map(str, self.questions), *found.unresolved),
             changes=ledger.history[self._journal.get(REPORTED, int) or 0 :],
             changes_file=str(self._path(self.policy.changes) or ""),
@@ -583,6 +584,14 @@ class Term:
             plan=plan if is_validation else (),
         )
         return found, sheets
+
+    def _encodings(self) -> list[str]:
+        """Return a warning for each table of decisions or marks that is not in Unicode."""
+        warnings = []
+        for path in (self.changes_path, *(self._path(one.rules.marks) for one in self.policy.assignments)):
+            if path and path.is_file() and (decoded := spreadsheets.as_text(path)):
+                warnings += table_text.note(path, decoded)
+        return warnings
 
     def _choose_rows(
         self, columns: Mapping[str, imports.Marks], ask: imports.Ask

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 from labsupport.checks.exercise import Lesson
 from labsupport.grading import collect, dates, records
 from labsupport.grading.collect import Notebook, Refused
-from labsupport.grading.intake import identities, mixups, submissions
+from labsupport.grading.intake import backed_up, identities, lms_names, mixups, submissions
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.roster import Roster
 from labsupport.grading.intake.submissions import HandIn, Owner
@@ -61,7 +61,8 @@ def read(
     for download in downloads:
         own_lists = [lists[name] for name in reversed(download.class_lists)]
         roster = own_lists[0] if own_lists else lists.current
-        for file in submissions.find([downloads.place(download)], files.list_archives, names, roster):
+        places = [downloads.place(download)]
+        for file in submissions.find(places, files.list_archives, names, roster, knows_backups=download.is_recent):
             if submitter:
                 file = records.replace(file, owner=Owner(submitter), late=False, reply="", lms=None, doubt="")
             found.append(records.replace(file, source=download.id))
@@ -74,8 +75,9 @@ def read(
     everything: list[Submission] = [
         records.replace(one, hand_in=identified[one.hand_in.id]) for one in carried if one.hand_in.id in identified
     ]
-    for own in by_source.values():
-        notebooks, refused = collect.parse(own, files, [lesson.number for lesson in lessons])
+    recent = {one.id for one in downloads if one.is_recent}
+    for source, own in by_source.items():
+        notebooks, refused = collect.parse(own, files, [lesson.number for lesson in lessons], source in recent)
         everything += [*map(_with_id, notebooks), *map(_with_id, refused)]
     return Submitted(everything, expected, warnings)
 
@@ -105,6 +107,7 @@ def with_doubts(
     """Flag the submissions whose folder layout may mix up learners. A doubt about one download affects no other."""
     batch_of = {one.id: "sections" if SECTION.match(one.origin.rpartition("/")[2]) else one.id for one in downloads}
     outer = {one.id: str(downloads.root(one).parent) for one in downloads}
+    recent = {one.id for one in downloads if one.is_recent}
     batches = collections.defaultdict(list)
     for one in everything:
         file = one.hand_in
@@ -112,7 +115,8 @@ def with_doubts(
         if batch == "sections":  # Two copies of one section's folder are the same place.
             file = records.replace(file, place=file.place.removeprefix(outer[file.source]))
         contents = (one.lesson, one.digest) if isinstance(one, Notebook) else ()
-        batches[batch].append(mixups.Work(file, one.name, *contents))
+        name = backed_up.undated(one.name) if file.source in recent else one.name
+        batches[batch].append(mixups.Work(file, name, *contents))
     names = [lesson.notebook.rpartition("/")[2] for lesson in lessons]
     spellings = mixups.across_downloads([work for works in batches.values() for work in works])
     doubts = {batch: spellings | mixups.doubts(works, names) for batch, works in batches.items() if batch}
@@ -151,6 +155,7 @@ def with_times(
         text = ""
         try:
             text = stated or (file.lms.time if file.lms else "")
+            text = lms_names.FRENCH_CLOCK.sub(r"\1:\2", text) if download.is_recent else text
             text, worksheet = (text, "") if text else worksheet_times.of(file, download)
             if text:
                 is_own = stated and one.lesson in dated  # The instructor states times in the term's zone.

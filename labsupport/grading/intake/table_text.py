@@ -1,0 +1,72 @@
+"""Turn the bytes of an instructor's table into text. Excel saves "CSV" in the computer's code page."""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import re
+from pathlib import Path
+from typing import NamedTuple
+
+from labsupport.environment import packages, requirements
+from labsupport.errors import LearnerError, SetupError
+from labsupport.grading.intake.names import printable
+
+SAVE_AS_UTF8 = 'save it as "CSV UTF-8" or as an .xlsx workbook'
+UNICODE = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be")
+# The last four are the code pages 932, 936, 949 and 950, under chardet's names.
+CODE_PAGES = ("cp874", *(f"cp{number}" for number in range(1250, 1259)), "cp932", "gb18030", "cp949", "big5hkscs")
+CHARDET = "chardet>=7.9"  # pyproject.toml admits Colab's older version, because learners never need it.
+CELL = re.compile(r'[^,;|"\t\r\n]+')
+MAX_EXAMPLE_LENGTH = 40
+
+
+class Decoded(NamedTuple):
+    """A table's text, and Python's name for the encoding of its file."""
+
+    text: str
+    encoding: str
+
+
+def decoded(path: Path, data: bytes) -> Decoded:
+    """Decode the contents of a table's file.
+
+    Raises:
+        LearnerError: They are not text in Unicode or in one of Windows' code pages.
+    """
+    # The review writes UTF-8, which must stay readable whatever a comment holds. chardet refuses control characters.
+    if b"\0" not in data:
+        with contextlib.suppress(UnicodeDecodeError):
+            return Decoded(data.decode("utf-8-sig"), "utf-8")
+    if not requirements.is_met(CHARDET):
+        do = f"{SAVE_AS_UTF8}, or run: {packages.install_command([CHARDET])}"
+        raise SetupError(f"{path} is not in UTF-8.", cause="your version of chardet cannot tell its encoding", do=do)
+    import chardet  # The import is slow, and most runs do not need it.
+
+    candidates = UNICODE if data.startswith(codecs.BOM_UTF8) else (*UNICODE, *CODE_PAGES)
+    found = chardet.detect(
+        data, max_bytes=len(data), include_encodings=candidates, no_match_encoding=None, compat_names=False
+    )
+    with contextlib.suppress(UnicodeDecodeError):
+        if (encoding := found["encoding"]) and "\0" not in (text := data.decode(encoding)):
+            return Decoded(text, encoding)
+    raise LearnerError(
+        f"{path} is neither an .xlsx workbook nor text in one encoding.",
+        cause="it is another kind of file, contains a null byte, or has lines that another program has added",
+        do=SAVE_AS_UTF8,
+    )
+
+
+def note(path: Path, table: Decoded) -> list[str]:
+    """Return a warning if a table is in a code page, because its bytes cannot prove which one."""
+    if table.encoding in UNICODE:
+        return []
+    # The cell with the most different letters beyond ASCII is the likeliest to show a wrong guess.
+    example = max(CELL.findall(table.text), key=lambda cell: sum(not letter.isascii() for letter in set(cell)))
+    shown = printable(example.strip()[:MAX_EXAMPLE_LENGTH])
+    return [f'{path.name} was read in the encoding {table.encoding}. If "{shown}" is misspelled, {SAVE_AS_UTF8}.']
+
+
+def for_excel(text: str) -> bytes:
+    """Return a table in UTF-8. Excel recognizes that encoding only by a byte order mark, which ASCII does not need."""
+    return text.encode("utf-8" if text.isascii() else "utf-8-sig")

@@ -1,0 +1,208 @@
+"""Files as people save them give the same marks as clean ones, and what is on record keeps its reading.
+
+The names are invented, and the answers are model-written.
+"""
+
+import csv
+import io
+import json
+import random
+
+import openpyxl
+import pytest
+from openpyxl.styles import Font
+
+from labsupport import formats
+from labsupport.environment import requirements
+from labsupport.errors import LearnerError, SetupError
+from labsupport.grading import journal
+from labsupport.grading.intake import instructor, roster, spreadsheets, table_text, workbooks
+from labsupport.grading.term import class_lists
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, zipped
+
+NAMES = {
+    "cp1254": ["Ayşe Yılmaz", "Çağrı Doğan", "İbrahim Şahin", "Gülşen Aydın", "Barış Öztürk", "Işıl Güneş"],
+    "cp1250": ["Jiří Dvořák", "Tomáš Černý", "Zdeňka Růžičková", "Lukáš Veselý", "Šárka Němcová", "Ondřej Kučera"],
+    "cp1251": ["Иван Петров", "Мария Смирнова", "Алексей Кузнецов", "Ольга Попова", "Дмитрий Волков", "Анна Орлова"],
+    "cp1252": ["Zoë Müller", "René Lefèvre", "José Muñoz", "Søren Åberg", "Jürgen Weiß", "Inês Conceição"],
+}
+EXAM = 'class_list = "class.csv"\n[assignments.exam]\nmarks = "marks.csv"\npoints = 40\n'
+DUE = 'time_zone = "Europe/Paris"\n[assignments.00]\ndue = "2026-12-07 09:00"\nlate_percent_per_day = 20\n'
+
+
+def table(header, rows):
+    return "".join(f"{','.join(map(str, row))}\r\n" for row in [header.split(","), *rows])
+
+
+def save_exam(out, names, encoding):
+    out.mkdir(exist_ok=True)
+    (out / "term.toml").write_text(EXAM)
+    (out / "class.csv").write_bytes(table("learner", [[name] for name in names]).encode(encoding))
+    (out / "marks.csv").write_bytes(table("learner,mark", [[name, 30] for name in names]).encode(encoding))
+    changes = table("learner,lesson,points", [[name, "exam", 1] for name in names])
+    (out / "changes.csv").write_bytes(changes.encode(encoding))
+
+
+def as_format_6(out):
+    path = out / journal.FILE_NAME
+    now, then = (json.dumps([journal.FORMAT, number]) for number in (formats.RESULTS.current, 6))
+    path.write_text(path.read_text().replace(now, then))
+    for manifest in out.glob("record/downloads/*/download.json"):
+        stored = json.loads(manifest.read_text())
+        del stored["is_recent"]
+        manifest.write_text(json.dumps(stored))
+
+
+@pytest.mark.parametrize("encoding", NAMES)
+def test_a_table_in_a_code_page_keeps_its_names_and_the_encoding_is_named(grade, tmp_path, encoding):
+    save_exam(tmp_path / "out", NAMES[encoding], encoding)
+    done = grade()
+    assert done.points == dict.fromkeys(NAMES[encoding], 31)
+    named = [one.partition(" was read in the encoding ")[0] for one in done.results.warnings if encoding in one]
+    assert sorted(named) == ["changes.csv", "class.csv", "marks.csv"]
+    assert all(any(name in one for name in NAMES[encoding]) for one in done.results.warnings if encoding in one)
+    [stored] = (tmp_path / "out" / "record/classes").iterdir()
+    assert NAMES[encoding][0] in stored.read_text("utf-8")
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_unicode_is_read_exactly_whatever_it_holds(tmp_path, seed):
+    draw = random.Random(seed)
+    letters = "".join(name for names in NAMES.values() for name in names) + "王小明😀"
+    encoding = draw.choice(["utf-8", "utf-8-sig", "utf-16"])
+    letters += "\x1b\x07" * 20 if encoding != "utf-16" else ""
+    text = "learner\r\n" + "".join(draw.choices(letters, k=draw.choice([1, 5, 200])))
+    decoded = table_text.decoded(tmp_path, text.encode(encoding))
+    assert (decoded.text, table_text.note(tmp_path, decoded)) == (text, [])
+
+
+def test_an_accent_far_down_a_long_table_is_named(tmp_path):
+    text = "learner\n" + "Jane Doe\n" * 30_000 + "\n".join(NAMES["cp1254"] * 20)
+    assert "is misspelled" in table_text.note(tmp_path, table_text.decoded(tmp_path, text.encode("cp1254")))[0]
+
+
+def test_an_older_chardet_is_needed_only_for_a_code_page(tmp_path, monkeypatch):
+    monkeypatch.setattr(requirements, "installed_version", lambda requirement: "5.2.0")
+    assert table_text.decoded(tmp_path, "Zoë".encode()).text == "Zoë"
+    with pytest.raises(SetupError, match="chardet"):
+        table_text.decoded(tmp_path, "Zoë".encode("cp1252"))
+
+
+@pytest.mark.parametrize("encoding", ["cp1254", "cp1252"])
+def test_the_tables_of_an_earlier_folder_keep_their_names(grade, tmp_path, encoding):
+    out = tmp_path / "out"
+    as_read = [name.encode(encoding).decode("cp1252") for name in NAMES[encoding]]
+    save_exam(out, as_read, "utf-8")
+    before = grade().points
+    # Format 6 had the same ledger, but kept each table's bytes, and named a list after them.
+    [stored] = (out / "record/classes").iterdir()
+    save_exam(out, NAMES[encoding], encoding)
+    name = class_lists.name_of(out / "class.csv")
+    stored.rename(stored.with_name(name)).write_bytes((out / "class.csv").read_bytes())
+    ledger = out / "record/ledger.json"
+    ledger.write_text(ledger.read_text().replace(stored.name, name))
+    as_format_6(out)
+    marks = (out / "marks.csv").read_bytes()
+
+    assert grade().points == grade().points == before == dict.fromkeys(as_read, 31)
+    assert marks in [path.read_bytes() for path in out.rglob("marks.csv")]
+    assert ((out / "marks.csv").read_bytes() == marks) == (encoding == "cp1252")
+
+
+def test_only_the_tables_for_people_have_a_byte_order_mark(grade):
+    done = grade({f"Zoë Müller_17_assignsubmission_file/{FIRST}": RIGHT}, listed="Student,ID\nZoë Müller,17\n")
+    marked = {path.name for path in done.out.glob("*.csv") if path.read_bytes().startswith(b"\xef\xbb\xbf")}
+    assert {"grades.csv", "submissions.csv"} <= marked <= {"grades.csv", "submissions.csv", "history.csv"}
+    assert "Zoë Müller" in (done.out / "canvas_00.csv").read_text("utf-8")
+
+
+def save_workbook(path, rows, formatted=()):
+    book = openpyxl.Workbook()
+    for line, row in rows.items():
+        for column, value in enumerate(row, 1):
+            book.active.cell(line, column, value)
+    for place in formatted:
+        book.active[place].font = Font(bold=True)
+    book.save(path)
+    return path
+
+
+@pytest.mark.parametrize("stray", ["D10000", "XFD31", "XFD1048576"])
+def test_a_formatted_empty_cell_adds_nothing_and_rows_below_a_gap_keep_their_lines(tmp_path, stray):
+    rows = {1: ["learner", "lesson", "points"], 2: ["Ann", "00", 1], 900: ["Bob", "00", 2]}
+    path = save_workbook(tmp_path / "changes.xlsx", rows, [stray])
+    assert workbooks.sheets(path, path.read_bytes()) == {"Sheet": {n: list(map(str, row)) for n, row in rows.items()}}
+    read = instructor.read_table(path)
+    path.write_bytes(spreadsheets.rewritten(path, read, rows[1], {900: ["Bob", "00", "3"]}, [["Cy", "00", "4"]]))
+    assert [(row.line, row.cell(2)) for row in instructor.read_table(path).rows] == [(2, "1"), (900, "3"), (901, "4")]
+
+
+def test_a_table_beyond_the_limits_is_refused_with_the_cause(tmp_path, monkeypatch):
+    monkeypatch.setattr(workbooks, "MAX_CELLS", 20_000)
+    wide = save_workbook(tmp_path / "wide.xlsx", {1: ["learner"], 2: ["Ann"]}, ["XFD1", "XFD2"])
+    with pytest.raises(LearnerError, match="more than 20,000 cells") as refusal:
+        roster.read(wide)
+    assert "XFD2" in str(refusal.value)
+    monkeypatch.setattr(workbooks, "MAX_BYTES", 50_000)
+    packed = save_workbook(tmp_path / "packed.xlsx", {line: ["learner", "a" * 30_000 + str(line)] for line in (1, 2)})
+    (tmp_path / "long.csv").write_text("learner\n" + "Ann\n" * 20_000)
+    for path in (packed, tmp_path / "long.csv"):
+        with pytest.raises(LearnerError, match="the limit for a table is 50,000"):
+            roster.read(path)
+
+
+def course_folder(current, backups):
+    files = {f"course/backups/2027-01-11_1015{n:02}/lessons/{FIRST}": data for n, data in enumerate(backups)}
+    return files | ({f"course/lessons/{FIRST}": current} if current else {})
+
+
+LAYOUTS = {
+    "a folder": lambda files: {f"Jane Doe/{name}": data for name, data in files.items()},
+    "a zip file": lambda files: {"Jane Doe.zip": zipped(files)},
+    "a zip file in a folder": lambda files: {"Jane Doe/course.zip": zipped(files)},
+}
+
+
+@pytest.mark.parametrize("seed", range(18))
+def test_a_backup_names_nobody_and_counts_only_as_the_only_copy(grade, seed):
+    draw = random.Random(seed)
+    current = [PARTLY, UNTOUCHED, None][seed // 3 % 3]
+    backups = [notebook(version=n) for n in range(draw.choice([1, 2, 3]))]
+    backups += [RIGHT[:-50], b""] if current is PARTLY else []
+    files = [*LAYOUTS.values()][seed % 3](course_folder(current, backups))
+    others = {f"Jo Roe/{FIRST}": RIGHT} if seed >= 9 else {}
+    done = grade(files | others, "--assignment", "00")
+    assert done.points == {"Jane Doe": 3 if current is PARTLY else 5} | ({"Jo Roe": 5} if others else {})
+    assert current is not PARTLY or not done.results.warnings
+
+
+def test_backups_do_not_use_up_the_limit_of_notebooks(grade):
+    files = course_folder(PARTLY, [notebook(version=n) for n in range(80)])
+    done = grade({"Jane Doe.zip": zipped(files), f"Jo Roe/{FIRST}": RIGHT})
+    assert (done.points, list(done.results.warnings)) == ({"Jane Doe": 3, "Jo Roe": 5}, [])
+
+
+def test_a_backup_of_another_lesson_and_the_instructors_own_backups_count(grade):
+    files = {f"Jane Doe/lessons/{FIRST}": PARTLY, f"Jane Doe/backups/2027-01-11_101500/lessons/{SECOND}": RIGHT_SECOND}
+    assert grade(files | {f"backups/Jo Roe/{FIRST}": RIGHT}).points == {"Jane Doe": 13, "Jo Roe": 5}
+
+
+def test_a_download_on_record_keeps_the_points_of_its_backup_when_its_folder_grows(grade, tmp_path):
+    files = {f"Jo Roe/{FIRST}": RIGHT} | LAYOUTS["a folder"](course_folder(PARTLY, [RIGHT]))
+    grade(files)
+    as_format_6(tmp_path / "out")
+    assert grade().points["Jane Doe"] == 5
+    assert grade(files | {f"Al Poe/{FIRST}": RIGHT}).points == dict.fromkeys(["Al Poe", "Jane Doe", "Jo Roe"], 5)
+
+
+@pytest.mark.parametrize(("clock", "points"), [("09 h 15", 4), ("8 h 59", 5), ("21h05", 4), ("09\u00a0h\u00a015", 4)])
+def test_a_french_time_in_a_brightspace_name_is_read(grade, clock, points):
+    done = grade({f"4711-90210 - Jeanne Roy - 7 déc. 2026 {clock}/{FIRST}": RIGHT}, policy=DUE)
+    assert done.points == {"Jeanne Roy": points}
+
+
+def test_a_french_time_on_record_stays_unread(grade, tmp_path):
+    grade({f"4711-90210 - Jeanne Roy - 7 déc. 2026 09 h 15/{FIRST}": RIGHT}, policy=DUE)
+    as_format_6(tmp_path / "out")
+    submitted = list(csv.DictReader(io.StringIO((grade().out / "submissions.csv").read_text("utf-8-sig"))))
+    assert len(submitted) == 1 and "09:15" not in str(submitted)
