@@ -26,6 +26,7 @@ from labsupport.grading.verdicts import Job, Verdicts
 from labsupport.lessons.catalogue import lesson_of
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.publish import starters
+from labsupport.questions.question import Question
 
 CRASHED = "this answer crashed every grading process that ran it; please review it manually"
 BUSY = "the check timed out on a busy machine, so the result is unknown; the next run judges it again"
@@ -102,7 +103,12 @@ class Judge:
     def _confirm_locally(self, failures: Mapping[Job, Judgment], pool: Runner) -> None:
         """Judge the reference solution of each failed exercise once, and record the failures with its outcome."""
         references = self._references(sorted({job.exercise for job in failures}))
-        attempts = {Job(f"reference solution {exercise}", exercise): code for exercise, code in references.items()}
+        attempts = {}
+        for exercise, code in references.items():
+            lesson = self.verdicts.lessons[lesson_of(exercise)].lesson
+            # One run serves the questions of a notebook. Other exercises are judged side by side.
+            is_question = any(one.id == exercise and isinstance(one, Question) for one in lesson.exercises)
+            attempts[Job(f"reference solution {lesson.number if is_question else exercise}", exercise)] = code
         for reference_job, reference in self._trusted(attempts, pool):
             for job, failure in failures.items():
                 if job.exercise == reference_job.exercise:

@@ -4,35 +4,28 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import dataclasses
 import re
 import shutil
-import textwrap
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 from labsupport import locations
-from labsupport.checks.answer import Answer
-from labsupport.checks.run import DEFAULT_SEED, Decided, Run, run_check
+from labsupport.checks.run import DEFAULT_SEED, run_check
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue
-from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.publish import conventions, conversion, question_files, references, selection, versions
 from labsupport.publish.question_files import Files, Names
-from labsupport.questions import beside, planning, question, reading
-from labsupport.questions.links import Link
+from labsupport.publish.solution_runs import SolutionRuns
+from labsupport.questions import beside, question, reading
 from labsupport.questions.question import Question
 from labsupport.questions.script import SKIP_TAG, Role, Work
 
-Result = TypeVar("Result")
-
 NAME = re.compile(r"[5-9]\d_[\w-]+")
 LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\((?:[\w./%-]+|<[\w./% -]+>)\)")
-SLOW_CELL_S = 1.0  # A given cell is named if it takes this long in every trial.
+SLOW_CELL_S = 1.0  # A cell is named if it takes this long.
 NOTHING = Names()
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
@@ -69,23 +62,26 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
             outputs = written_by_any & set().union(*used)
             used = used.without(outputs, initial)
             question_files.require_fit(used, root, named.ever)
+        earlier = question.released(folder)
         forks = ForkServer(Question.checked_by)
         with WarmServers() as servers, forks if solved.graded else contextlib.nullcontext():
             trial = _Trial(solved, cells, servers, forks)
-            outputs |= trial.outputs(used)
-            used = used.without(outputs, initial)
+            runs = trial.solutions(used)
+            outputs |= runs.outputs
+            if (without_outputs := used.without(outputs, initial)) != used:
+                used = without_outputs
+                runs = trial.solutions(used)
             starters = question_files.starters(used, folder, differing | outputs, named)
-            public = solved.public._replace(questions=used.attached_to(solved.public.questions))
-            public = public._replace(questions=[trial.planned(one, used) for one in public.questions])
-            problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions, used)]
+            limits_s = earlier.questions[0].measured.limits_s if earlier.questions else {}
+            public = solved.public._replace(questions=runs.questions(limits_s))
+            problems += [f"In {path.name}, {problem}" for problem in trial.problems(public.questions, runs)]
         given = {name: file.read_bytes() for name, file in {**used.given, **used.linked}.items()}
         files |= {lessons / name: data for name, data in given.items()}
         public = public._replace(
             handed={name: "" if name in own else versions.digest(given[name]) for name in sorted(given)},
             starters=starters,
         )
-        earlier = question.released(folder)
-        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *trial.notes, *trial.slow_cells()]
+        lines = [*_listing(public.questions, earlier.questions), *solved.notes, *runs.notes(), *trial.slow_cells(runs)]
         lines += _missing_images(cells, root, given)
         for words, names in {
             "learners get": given,
@@ -207,89 +203,39 @@ class _Trial:
         self._cells = cells
         self._servers = servers
         self._forks = forks
-        self.notes: list[str] = []
-        self._passed: set[str] = set()  # The solutions of these questions have passed while they were planned.
-        self._seconds: dict[str, list[float]] = {}  # Each given cell takes these times while one learner is graded.
 
-    def outputs(self, used: Files) -> set[str]:
-        """Return the files that the solutions write. A run of the notebook has left them, and they may be answers."""
-        files = beside.encoded({**used.given, **used.hidden})
-        if all(name.endswith(".py") for name in files):
-            return set()
-        tested = [one for one in self._solved.public.questions if one.id in self._solved.graded]
-        return set().union(*(self._plan(one, self._solved.graded[one.id], files).outputs for one in tested))
-
-    def planned(self, one: Question, used: Files) -> Question:
-        """Return a question with the script that its solution passes."""
-        if question.is_written(one):
-            return one
-        visible = graded = self._plan(one, self._solved.visible[one.id], one.files)
-        if one.has_hidden:
-            graded = self._plan(one, self._solved.graded[one.id], {**one.files, **beside.encoded(used.hidden)})
-        if visible.has_passed and graded.has_passed:
-            self._passed.add(one.id)
-        for plan in (visible, graded) if one.has_hidden else (visible,):
-            for name, seconds in plan.seconds.items():
-                self._seconds.setdefault(name, []).append(seconds)
-        # Only the whole cell's number is the score, but the visible tests also run by themselves.
-        notes = [*graded.notes, *(note for note in visible.notes if note.startswith("runs without"))]
-        self.notes += [f"{one.id} {note}" for note in dict.fromkeys(notes)]
-        return dataclasses.replace(one, script=visible.script)
-
-    def slow_cells(self) -> Iterator[str]:
-        """Describe each given cell that delays the tests which have been `planned`."""
-        for cell in self._cells:
-            if min(times := self._seconds.get(cell["id"], [0.0])) >= SLOW_CELL_S:
-                yield (
-                    f"{conversion.describe(cell)} takes {min(times):.0f} s before each test below it, or "
-                    f"{sum(times):.0f} s for each learner that you grade; if no answer or test needs it, give it the "
-                    f"tag {SKIP_TAG}"
-                )
-
-    def _plan(self, one: Question, link: Link, files: Mapping[str, str]) -> planning.Plan:
-        return self._tried(planning.planned, one, link, files)
-
-    def _tried(self, trial: Callable[..., Result], one: Question, link: Link, files: Mapping[str, str]) -> Result:
-        answer = Answer((), "source", b"", launch=self._forks.launch)
+    def solutions(self, used: Files) -> SolutionRuns:
+        """Run the solutions with these files."""
+        questions = used.attached_to(self._solved.public.questions)
         with self._servers.for_check() as lend:
-            try:
-                return trial(link, files, answer, Run(one, DEFAULT_SEED, answer.interrupted, lend))
-            except (Decided, TimeoutError) as error:
-                raise LearnerError(f"The solution of {one.id} could not be tested: {error}.", do="try again") from None
+            return SolutionRuns(self._solved, questions, beside.encoded(used.hidden), self._forks.launch, lend)
 
-    def problems(self, questions: Sequence[Question], used: Files) -> Iterator[str]:
+    def slow_cells(self, runs: SolutionRuns) -> Iterator[str]:
+        """Describe each cell that delays the checks below it."""
+        seconds = runs.seconds()
+        tests = {question.check_cell_id(name): f"the test cell of {name}" for name in self._solved.graded}
+        for cell in self._cells:
+            if max(times := seconds.get(cell["id"], [0.0])) < SLOW_CELL_S:
+                continue
+            is_given = not (cell["id"] in tests or reading.is_answer(dict(cell)))
+            advice = f"; if no answer or test needs it, give it the tag {SKIP_TAG}" if is_given else ""
+            name = tests.get(cell["id"]) or conversion.describe(cell)
+            yield f"{name} takes {max(times):.0f} s, or {sum(times):.0f} s for each learner that you grade{advice}"
+
+    def problems(self, questions: Sequence[Question], runs: SolutionRuns) -> Iterator[str]:
         """Describe each solution that does not pass, and each starter that does."""
-        for one in (one for one in questions if not question.is_written(one)):
-            if one.id not in self._passed and not (verdict := self._judged(one, self._answer(one))):
-                result = "could not be tested" if verdict.outcome is Outcome.UNKNOWN else "fails its tests"
-                details = textwrap.indent("\n".join([verdict.summary, *verdict.evidence]), "    ")
-                yield f"the solution of {one.id} ({one.title}) {result}:\n{details}"
-            elif self._judged(one, self._answer(one, is_starter=True)):
-                if self._starter_passes_alone(one, used):
-                    yield f"the starter of {one.id} ({one.title}) already passes its tests, so they test nothing."
-                else:
-                    self.notes.append(
-                        f"{one.id} passes even the starter after the earlier tests; reset what they change"
-                    )
+        failures = runs.failures()
+        yield from failures.values()
+        for one in questions if "" not in failures else ():
+            if not (question.is_written(one) or one.id in failures) and self._starter_passes(one):
+                has_earlier_tests = any(cell.role is Role.TEST for cell in one.script.cells)
+                advice = " If an earlier test has done its work, reset that data." if has_earlier_tests else ""
+                yield f"the starter of {one.id} ({one.title}) already passes its tests, so they test nothing.{advice}"
 
-    def _starter_passes_alone(self, one: Question, used: Files) -> bool:
-        link = self._solved.graded[one.id]
-        if not any(cell.role is Role.TEST for cell in link.script.cells):
-            return True
-        link = link._replace(solutions=self._answers(one, is_starter=True))
-        return self._tried(planning.passes_alone, one, link, {**one.files, **beside.encoded(used.hidden)})
-
-    def _answers(self, one: Question, is_starter: bool) -> dict[str, str]:
-        cells = dict(self._solved.graded[one.id].solutions)
-        if is_starter:
-            own = next(cell for cell in self._cells if one.id in conversion.tags_of(cell))
-            cells[own["id"]] = conversion.learners_source(own)
-        return cells
-
-    def _answer(self, one: Question, is_starter: bool = False) -> Answer:
-        return one.answer((Work(*cell) for cell in self._answers(one, is_starter).items()), is_history=False)
-
-    def _judged(self, one: Question, answer: Answer) -> Verdict:
+    def _starter_passes(self, one: Question) -> bool:
+        own = next(cell for cell in self._cells if one.id in conversion.tags_of(cell))
+        cells = {**self._solved.graded[one.id].solutions, own["id"]: conversion.learners_source(own)}
+        answer = one.answer((Work(*cell) for cell in cells.items()), is_history=False)
         answer.launch = self._forks.launch
         with self._servers.for_check() as lend:
-            return run_check(one, answer, seed=DEFAULT_SEED, lend=lend)
+            return bool(run_check(one, answer, seed=DEFAULT_SEED, lend=lend))

@@ -2,10 +2,11 @@
 
 1. `reading` finds the questions in an instructor's notebook, and gives their cells the form that any exercise has.
    `links` tells which answer each one tests.
-2. `planning` tries the solution, which decides on the `script`: the instructor's cells above the tests.
-3. ``release`` stores the result beside the lesson, without the hidden tests (`question`).
-4. `check` starts a process (`trying`) in which `driver` puts the learner's cells between the instructor's (`merging`),
-   and runs them in IPython (`running`). If the tests fail, it retries without the learner's experiments (`attempts`).
+2. ``release`` runs the solutions, and stores each question's `script` beside the lesson, without the hidden tests
+   (`question`). A script is the instructor's cells down to the tests.
+3. `check` starts a process (`trying`) in which `driver` puts the learner's cells between the instructor's (`merging`),
+   runs them in IPython (`running`), and reports every test. So one run serves a notebook's questions (`sharing`).
+4. A failed test is tried again without the learner's experiments (`attempts`).
 5. The grader tries an answer that still fails below the solutions of the other questions (`replacing`). If it then
    passes, the instructor decides.
 

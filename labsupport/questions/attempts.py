@@ -16,8 +16,8 @@ COURSE_STATEMENTS = ("from labsupport import check, progress", "progress()", "pr
 
 
 def first(script: Script, cells: Sequence[Cell]) -> list[Cell]:
-    """Leave out the calls of `check`, and the servers that the tests do not use."""
-    sources = [cell.source for cell in cells]
+    """Leave out the calls of `check`, and what needs a server that the run does not have. Tests stay whole."""
+    sources = ["" if cell.role is Role.TEST else cell.source for cell in cells]
     left_out = {
         Position(number, index)
         for number, source in enumerate(sources)
@@ -43,7 +43,7 @@ def _starts(code: str, names: Names) -> set[str]:
     return servers_in(code) - classes
 
 
-def retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> Iterator[list[Cell]]:
+def retries(tests: str, cells: Sequence[Cell], may_guess: bool) -> Iterator[list[Cell]]:
     """Yield the cells without the learner's trial calls, and then also without their other experiments.
 
     The question's own answer and the instructor's cells always run whole.
@@ -58,7 +58,7 @@ def retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> Iterator[
     given = {name for cell in cells if cell.role is Role.GIVEN for name in statements.bound(cell.source)} - answers
     # A name is needed if the tests or the instructor's cells may read it.
     instructors = [one for one in names.statements if cells[one.cell].role in (Role.GIVEN, Role.OWN)]
-    needed = names.reach(reads(script.tests)).union(*map(names.touched, instructors))
+    needed = names.reach(reads(tests)).union(*map(names.touched, instructors))
     # The earlier tests must still work, or a wrong answer could pass because they have prepared nothing.
     only_earlier = names.reach(name for cell in cells if cell.role is Role.TEST for name in reads(cell.source)) - needed
     needed |= only_earlier
@@ -95,7 +95,7 @@ def _own_index(cells: Sequence[Cell]) -> int:
 
 def without(cells: Sequence[Cell], positions: Collection[Position]) -> list[Cell]:
     """Return the cells with the statements at these positions left out too."""
-    return [
-        cell._replace(left_out=sorted({*cell.left_out, *(one.statement for one in positions if one.cell == number)}))
-        for number, cell in enumerate(cells)
-    ]
+    found = list(cells)
+    for number, index in positions:
+        found[number] = found[number]._replace(left_out=sorted({*found[number].left_out, index}))
+    return found

@@ -1,4 +1,4 @@
-"""Run a question in a child process: the instructor's cells with the learner's in their places, and then the tests."""
+"""Run a notebook in a child process, with the learner's cells between the instructor's, and report every test."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ import os
 import random
 import re
 import reprlib
-import shutil
 import sys
 import threading
 import time
@@ -23,12 +22,14 @@ from typing import Any
 from labsupport import statements
 from labsupport.checks import answer_files, assertions
 from labsupport.checks.shell import Shell
-from labsupport.observe.child.reporting import user_frames
+from labsupport.observe.child.failures import MAX_OUTPUT_BYTES
+from labsupport.observe.child.reporting import learner_frames, user_frames
+from labsupport.observe.child.reports import SECTION
 from labsupport.questions import attempts, merging, replacing
-from labsupport.questions.events import CHANGED, LAST_ATTEMPT, REACHED, STARTED, TESTS_FILE
+from labsupport.questions.events import FINISHED, REACHED, STARTED, TESTED, TESTS_FILE
 from labsupport.questions.names import Names, nodes, reads
 from labsupport.questions.running import Notebook
-from labsupport.questions.script import LEARNERS, SKIP_TAG, Cell, Role, Script, Work
+from labsupport.questions.script import ANSWERS, LEARNERS, SKIP_TAG, Asked, Cell, Role, Script, Work
 from labsupport.slicing import Position
 
 UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
@@ -38,27 +39,25 @@ def run_tests(
     given: Any,
     tell: Any,
     script: Sequence[Any],
+    asked: Sequence[Sequence[Any]],
     work: Sequence[Sequence[Any]],
     is_history: bool,
-    attempt: int,
-    may_guess: bool,
     endless: Sequence[str],
     urls: Mapping[str, Sequence[str]],
     files: Mapping[str, str],
-    is_secret: bool = False,
+    attempt: int = 0,
     solutions: Mapping[str, str] | None = None,
-) -> dict[str, float | None] | None:
-    """Return the score of tests that pass, or raise the exception that best explains why they do not.
-
-    The result is None if there is no such `attempt`, or if the `solutions` replace nothing.
+) -> None:
+    """Run the cells down to the script's tests, unless there is no such `attempt`, or the `solutions` replace nothing.
 
     Args:
+        asked: The fields of an `Asked` for each test whose result is needed. The last is the script's own.
         is_history: Whether `work` comes from a kernel, instead of from a notebook.
-        attempt: 0 runs the notebook as it is. See `attempts.retries` for the others, and for `may_guess`.
         endless: The keys of the statements that never ended, or that ended the process, in an earlier run.
-        is_secret: Whether to remove all files afterward, because a later process may share this sandbox.
-        solutions: The source of each solution by ID, to run in the places of the answers that this one does not use.
+        attempt: 0 runs the notebook as it is. See `attempts.retries` for the others.
+        solutions: The source of each solution by ID, to run in the places of the answers that the last does not use.
     """
+    tests = [Asked(*one) for one in asked]
     question = Script.from_json(script)
     own = [Work(*one) for one in work]
     if not is_history and {one.name for one in own}.isdisjoint(cell.name for cell in question.cells):
@@ -67,36 +66,25 @@ def run_tests(
     written = answer_files.written(cell.source for cell in cells)
     if solutions:
         if (replaced := replacing.with_solutions(cells, question.tests, solutions)) == cells:
-            tell(LAST_ATTEMPT)
-            return None
+            return
         cells = replaced
-    cells = attempts.first(question, cells)
-    lost = _lost(cells, endless, question.tests)
+    cells = attempts.first(question, [*cells, Cell(tests[-1].name, Role.TEST, question.tests)])
+    lost = _lost(cells, endless, tests)
     cells = attempts.without(cells, lost)
-    if attempt > len(retries := _retries(question, cells, may_guess) if attempt else []):
-        return None
+    if attempt:
+        if attempt > len(retries := _retries(cells, tests[-1])):
+            return
+        cells = [*retries[attempt - 1], cells[-1]]
 
-    folder = Path.cwd()
-    cells_to_run = retries[attempt - 1] if attempt else cells
-    progress = _Progress(cells_to_run, tell)
+    run = _Run(question, cells, lost, bool(attempt), tell)
     for system, own_urls in urls.items():
-        _use_servers(system, own_urls, progress.is_in_learners_cell, tell)
+        _use_servers(system, own_urls, run.is_in_learners_cell, tell)
+    folder = Path.cwd()
     _prepare(folder, files, written)
-    result: dict[str, float | None] = {}
-    try:
-        result["score"] = _run(question, cells_to_run, lost, bool(attempt), progress)
-        return result
-    finally:
-        score = result.get("score", 0)
-        may_retry = not result or (score is not None and score < question.full_score)
-        if may_retry and attempt == len(retries or _retries(question, cells, may_guess)):
-            tell(LAST_ATTEMPT)
-        paths = {name: folder / name for name in files}
-        if changed := [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]:
-            tell(CHANGED, names=changed)
-        for path in folder.iterdir() if is_secret and folder.is_dir() else ():
-            with contextlib.suppress(OSError):
-                shutil.rmtree(path) if path.is_dir() and not path.is_symlink() else path.unlink()
+    run.all_cells({one.name: one for one in tests})
+    paths = {name: folder / name for name in files}
+    changed = [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]
+    tell(FINISHED, changed=changed, at=time.monotonic())
 
 
 def _prepare(folder: Path, files: Mapping[str, str], written: Mapping[str, str]) -> None:
@@ -114,57 +102,45 @@ def _prepare(folder: Path, files: Mapping[str, str], written: Mapping[str, str])
     sys.path.insert(0, str(folder))
 
 
-def _lost(cells: Sequence[Cell], endless: Sequence[str], tests: str) -> list[Position]:
-    """Return the positions of the `endless` statements, other than those of the question's own answer.
+def _lost(cells: Sequence[Cell], endless: Sequence[str], asked: Sequence[Asked]) -> list[Position]:
+    """Return the positions of the `endless` statements. The `asked` tests and their answers always run whole.
 
-    An earlier test cell ends at such a statement, as if it were interrupted, so that a loop is not awaited once for
-    each assertion. Only its assignments to the names that the `tests` use still run.
+    Another test cell ends at such a statement, as if it were interrupted, so that a loop is not awaited once for each
+    assertion. Only its assignments to the names that the asked tests use still run.
     """
+    whole = {name for one in asked for name in (one.name, one.own)}
     lost = {
         Position(number, index)
         for index in {int(key.partition(" ")[2]) for key in endless}
         for number, cell in enumerate(cells)
-        if cell.role is not Role.OWN and cell.key(index) in endless
+        if cell.name not in whole and cell.key(index) in endless
     }
     if ends := [one for one in lost if cells[one.cell].role is Role.TEST]:
         names = Names([cell.source for cell in cells])
-        needed = names.reach(reads(tests))
+        tests = [cell.source for cell in cells if cell.role is Role.TEST and cell.name in whole]
+        needed = names.reach(set().union(*map(reads, tests)))
         for position, one in names.statements.items():
             if any(end.cell == position.cell and end < position for end in ends) and not one.binds & needed:
                 lost.add(position)
     return sorted(lost)
 
 
-def _retries(script: Script, cells: Sequence[Cell], may_guess: bool) -> list[list[Cell]]:
-    """Return the attempts that can end differently from the first one."""
+def _retries(cells: Sequence[Cell], test: Asked) -> list[list[Cell]]:
+    """Return the cells above the last one, a test, for each attempt that can end differently from the first."""
+    tests = cells[-1].source
+    cells = [
+        cell._replace(role=Role.OWN if cell.name == test.own else Role.ANSWER) if cell.role in ANSWERS else cell
+        for cell in cells[:-1]
+    ]
     bound = {role: set[str]() for role in Role}
     for cell in cells:
         bound[cell.role] |= statements.bound(cell.source) - set(cell.names)
-    is_shadowed = bound[Role.GIVEN] & reads(script.tests) & set().union(*map(bound.__getitem__, LEARNERS))
-    found = [] if is_shadowed else [list(cells)]
-    for one in attempts.retries(script, cells, may_guess):
+    is_shadowed = bound[Role.GIVEN] & reads(tests) & set().union(*map(bound.__getitem__, LEARNERS))
+    found = [] if is_shadowed else [cells]
+    for one in attempts.retries(tests, cells, test.may_guess):
         if one not in found:
             found.append(one)
     return found if is_shadowed else found[1:]
-
-
-class _Progress:
-    """Reports each statement before it runs."""
-
-    def __init__(self, cells: Sequence[Cell], tell: Any) -> None:
-        self._cells = cells
-        self._tell = tell
-        self._at = Position(-1)
-
-    def __call__(self, number: int, index: int) -> None:
-        if (number, index) == self._at:
-            return
-        may_skip = number < len(self._cells) and self._cells[number].role is not Role.OWN
-        self._tell(REACHED, cell=number, key=self._cells[number].key(index) if may_skip else "", began=time.monotonic())
-        self._at = Position(number, index)
-
-    def is_in_learners_cell(self) -> bool:
-        return 0 <= self._at.cell < len(self._cells) and self._cells[self._at.cell].role in LEARNERS
 
 
 class _Complaints(io.TextIOWrapper):
@@ -179,52 +155,125 @@ class _Complaints(io.TextIOWrapper):
         return super().write(text)
 
 
-def _run(
-    script: Script, cells: Sequence[Cell], lost: Sequence[Position], is_retry: bool, progress: _Progress
-) -> float | None:
-    """Run the cells and the tests. Return their final number, if they have one; see `Script.full_score`."""
-    if any(cell.role is Role.OWN and "KeyboardInterrupt" in cell.stop[1:2] for cell in cells):
-        raise assertions.FailedAssertion(
-            "your answer's cell was interrupted; look for an endless loop, and run it again"
+class _Run:
+    """Runs the cells. It reports each statement before it runs, and each test as soon as its result is certain."""
+
+    def __init__(
+        self, script: Script, cells: Sequence[Cell], lost: Sequence[Position], is_retry: bool, tell: Any
+    ) -> None:
+        self._script = script
+        self._cells = cells
+        self._lost = lost
+        self._is_retry = is_retry
+        self._tell = tell
+        self._at = Position(-1)
+        self._failed: set[int] = set()
+        self._output = os.dup(1)  # A cell may close or replace the original.
+        self._notebook = Notebook(cells, self._reached)
+
+    def is_in_learners_cell(self) -> bool:
+        return self._at.cell >= 0 and self._cells[self._at.cell].role in LEARNERS
+
+    def all_cells(self, asked: Mapping[str, Asked]) -> None:
+        last = asked[self._cells[-1].name]
+        if any(cell.name == last.own and "KeyboardInterrupt" in cell.stop[1:2] for cell in self._cells):
+            advice = "your answer's cell was interrupted; look for an endless loop, and run it again"
+            self._fail(len(self._cells) - 1, last, assertions.FailedAssertion(advice))
+            return
+        random.seed(self._script.seed)
+        for number, cell in enumerate(self._cells):
+            self._start_section(cell.name)
+            if cell.role is Role.TEST:
+                self._test(number, asked.get(cell.name))
+            else:
+                self._notebook.run_cell(number)
+
+    def _reached(self, number: int, index: int) -> None:
+        if (number, index) != self._at:
+            cell = self._cells[number]
+            self._tell(REACHED, cell=number, name=cell.name, key=cell.key(index), began=time.monotonic())
+            self._at = Position(number, index)
+
+    def _start_section(self, name: str) -> None:
+        with contextlib.suppress(Exception):  # A cell may have closed or replaced the stream.
+            sys.stdout.flush()
+        os.write(self._output, SECTION % name.encode())
+
+    def _test(self, number: int, test: Asked | None) -> None:
+        cell = self._cells[number]
+        if test and (error := self._obstacle(number, test)):
+            self._fail(number, test, error)
+            if number == len(self._cells) - 1:
+                return
+
+        def on_failure(error: BaseException) -> None:
+            if test and number not in self._failed:
+                self._fail(number, test, self._explained(number, test, error))
+            self._failed.add(number)
+
+        stderr = _Complaints(open(2, "wb", closefd=False), errors="backslashreplace", write_through=True)  # noqa: SIM115
+        with contextlib.redirect_stderr(stderr) if test and test.full_score else contextlib.nullcontext():
+            value = self._notebook.run_test(number, self._is_retry and test is not None, on_failure)
+        stderr.flush()
+        if not test:
+            self._tell(TESTED, name=cell.name)
+        elif number not in self._failed:
+            is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
+            score = 0 if stderr.has_any else max(0.0, float(value)) if is_number else None
+            is_short = score is not None and score < test.full_score
+            self._tell(TESTED, name=cell.name, score=score, may_retry=is_short and self._may_retry(number, test))
+
+    def _fail(self, number: int, test: Asked, error: BaseException) -> None:
+        failed = {one for one in (*self._failed, *(cell for cell, _ in self._lost)) if one < number}
+        is_assertion = isinstance(error, assertions.FailedAssertion) and error.__traceback__
+        self._tell(
+            TESTED,
+            name=test.name,
+            failure=(type(error).__name__, str(error)[:MAX_OUTPUT_BYTES], learner_frames(error)),
+            suspects=_sharing_data(self._cells[: number + 1], failed) if is_assertion else [],
+            may_retry=self._may_retry(number, test),
         )
-    notebook = Notebook(cells, script.tests, progress)
-    random.seed(script.seed)
-    notebook.run_cells()
-    errors = [*_skipped_names(script), *((error, cell.source) for error, cell in notebook.errors)]
-    for number, index in lost:
-        for node in nodes(cells[number].source)[index : index + 1]:
-            text = ast.unparse(node)
-            unfinished = assertions.FailedAssertion(f"the tests need `{text.splitlines()[0]}`, which did not finish")
-            if cells[number].role is Role.GIVEN and statements.analyze(node).changes & reads(script.tests):
-                raise unfinished
-            errors.insert(0, (unfinished, text))
-    # The starter of an answer that only has an effect raises this at once.
-    stubs = [error for error, cell in notebook.errors if cell.role is Role.OWN and _is_stub(error)]
-    # A test that expects an exception must not pass because the answer is missing.
-    for name in (name for name in script.needs if name not in notebook.names):
-        raise _cause(name, errors) or NotImplementedError(f"no cell that has run defines `{name}`")
-    complaints = _Complaints(open(2, "wb", closefd=False), errors="backslashreplace", write_through=True)  # noqa: SIM115
-    try:
-        with contextlib.redirect_stderr(complaints) if script.full_score else contextlib.nullcontext():
-            value = notebook.run_tests(is_shared=is_retry)
-    except Exception as error:
-        if stubs:
-            raise stubs[0] from None
+        self._failed.add(number)
+        self._start_section("")
+
+    def _may_retry(self, number: int, test: Asked) -> bool:
+        return self._is_retry or bool(_retries(self._cells[: number + 1], test))
+
+    def _obstacle(self, number: int, test: Asked) -> BaseException | None:
+        """Return why a test fails before it runs. One that expects an exception must not pass for lack of an answer."""
+        for node in self._lost_above(number, Role.GIVEN):
+            if statements.analyze(node).changes & reads(self._cells[number].source):
+                return _unfinished(node)
+        for name in (name for name in test.needs if name not in self._notebook.names):
+            return _cause(name, self._errors(number)) or NotImplementedError(f"no cell that has run defines `{name}`")
+        return None
+
+    def _explained(self, number: int, test: Asked, error: BaseException) -> BaseException:
+        """Return the exception that best explains why a test has raised `error`."""
+        for earlier, cell in self._notebook.errors:  # The starter of an answer that only has an effect raises at once.
+            if cell.name == test.own and type(earlier).__name__ == NotImplementedError.__name__:
+                return earlier
         if isinstance(error, NameError):
-            raise _cause(error.name or "", errors) or error from None
+            return _cause(error.name or "", self._errors(number)) or error
         is_assertion = isinstance(error, assertions.FailedAssertion)
-        if is_assertion and (values := ", ".join(_loop_values(error, f"\n{script.tests}"))):
+        if is_assertion and (values := ", ".join(_loop_values(error, number, self._cells[number].source))):
             error.args = (f"{error}\nin the loop, with {values}",)
-        failed = notebook.failed_tests | {one.cell for one in lost}
-        if is_assertion and (earlier := ", ".join(_sharing_data(script, cells, failed))):
-            error.args = (f"{error}\nThe tests of {earlier} ran first and did not pass, which may affect this one",)
-        raise
-    finally:
-        complaints.flush()
-    if complaints.has_any:
-        return 0
-    is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
-    return max(0.0, float(value)) if is_number else None
+        return error
+
+    def _errors(self, number: int) -> list[tuple[BaseException, str]]:
+        """Return what has kept statements above a cell from defining their names, in the form that `_cause` takes."""
+        lost = [(_unfinished(node), ast.unparse(node)) for node in self._lost_above(number, *Role)]
+        raised = [(error, cell.source) for error, cell in self._notebook.errors]
+        return [*reversed(lost), *_skipped_names(self._script), *raised]
+
+    def _lost_above(self, number: int, *roles: Role) -> Iterator[ast.stmt]:
+        for cell, index in self._lost:
+            if cell < number and self._cells[cell].role in roles:
+                yield from nodes(self._cells[cell].source)[index : index + 1]
+
+
+def _unfinished(node: ast.stmt) -> BaseException:
+    return assertions.FailedAssertion(f"the tests need `{ast.unparse(node).splitlines()[0]}`, which did not finish")
 
 
 def _skipped_names(script: Script) -> Iterator[tuple[BaseException, str]]:
@@ -234,26 +283,22 @@ def _skipped_names(script: Script) -> Iterator[tuple[BaseException, str]]:
         yield assertions.FailedAssertion(f"{why}; define it in another cell"), f"{name} = None"
 
 
-def _sharing_data(script: Script, cells: Sequence[Cell], failed: set[int]) -> list[str]:
-    """Return the questions of the `failed` test cells that may use the same data as the script's tests."""
+def _sharing_data(cells: Sequence[Cell], failed: set[int]) -> list[str]:
+    """Return the questions of the `failed` test cells that may use the same data as the last cell."""
     if not (earlier := [cells[number] for number in sorted(failed) if cells[number].question]):
         return []
-    names = Names([cell.source for cell in cells])
-    data = names.reach(reads(script.tests)) & names.mutable
+    names = Names([cell.source for cell in cells[:-1]])
+    data = names.reach(reads(cells[-1].source)) & names.mutable
     return [
         cell.question for cell in earlier if data & (names.reach(reads(cell.source)) | statements.bound(cell.source))
     ]
 
 
-def _is_stub(error: BaseException) -> bool:
-    return type(error).__name__ == NotImplementedError.__name__
-
-
-def _loop_values(error: Exception, tests: str) -> Iterator[str]:
+def _loop_values(error: BaseException, number: int, tests: str) -> Iterator[str]:
     """Describe the variables of the test cell's loops in which an assertion has failed."""
-    loops = [node for node in ast.walk(ast.parse(statements.as_python(tests))) if isinstance(node, ast.For)]
+    loops = [node for node in ast.walk(ast.parse(f"\n{statements.as_python(tests)}")) if isinstance(node, ast.For)]
     for frame, line in traceback.walk_tb(error.__traceback__):
-        for loop in loops if frame.f_code.co_filename.endswith(TESTS_FILE) else ():
+        for loop in loops if frame.f_code.co_filename == f"cell-{number + 1}/{TESTS_FILE}" else ():
             for node in ast.walk(loop.target) if loop.lineno < line <= (loop.end_lineno or 0) else ():
                 if isinstance(node, ast.Name) and node.id in frame.f_locals:
                     yield f"{node.id} = {reprlib.repr(frame.f_locals[node.id])}"

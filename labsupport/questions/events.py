@@ -3,5 +3,5 @@
 TESTS_FILE = "the test cell"  # Tracebacks end that cell's file name with this.
 REACHED = "reached a statement"
 STARTED = "started a server"
-CHANGED = "changed files"
-LAST_ATTEMPT = "has no further attempt"
+FINISHED = "ran all cells"
+TESTED = "ran a test cell"

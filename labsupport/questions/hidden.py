@@ -6,6 +6,7 @@ from typing import Any
 
 from labsupport.checks.answer import Answer
 from labsupport.node.verdict import Verdict
+from labsupport.questions.sharing import SharedRuns
 
 
 class GradedAnswer(Answer):
@@ -14,12 +15,12 @@ class GradedAnswer(Answer):
     Attributes:
         hidden_failure: The verdict that a failed hidden test would have given if it were visible.
         is_spoiled: Whether it does better with the solutions in the places of the answers that it does not use.
-        endless: See `Tester.endless`. The questions of one notebook share it, so that they wait for a loop only once.
+        runs: The runs that it shares with the notebook's other answers.
     """
 
     hidden_failure: Verdict | None = None
     is_spoiled = False
 
-    def __init__(self, *arguments: Any, endless: set[str] | None = None, **options: Any) -> None:
+    def __init__(self, *arguments: Any, runs: SharedRuns | None = None, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.endless = set() if endless is None else endless
+        self.runs = runs or SharedRuns()

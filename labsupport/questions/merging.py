@@ -1,4 +1,4 @@
-"""Put a learner's cells in their places between the instructor's. This parses their code, so only a child does it."""
+"""Put a learner's cells in their places between the instructor's. Only a child may parse their code."""
 
 from __future__ import annotations
 
@@ -20,16 +20,19 @@ CHECK = re.compile(r"\s*%%check\b(?:[ \t]+(\d+\.\d+))?")
 TEST_CELL = re.compile(r"check-\d+-\d+")
 
 
-def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
-    """Return the cells to run before the tests. A cell that the learner added follows the one that it followed."""
+def placed(script: Script, work: Sequence[Work]) -> list[list[Work]]:
+    """Return the learner's cells that precede the script's first cell, and those at or after each of its cells.
+
+    A cell that the learner added follows the one that it followed. No code is parsed.
+    """
     places = {cell.name: index for index, cell in enumerate(script.cells) if cell.name}
     present = {one.name for one in work}
+    last = {one.name: number for number, one in enumerate(work)}
     following: list[list[Work]] = [[] for _ in range(len(script.cells) + 1)]
     place = -1
     for number, one in enumerate(work):
         if TEST_CELL.fullmatch(one.name):  # It only shows which added cells come after an earlier test.
-            is_latest = all(each.name != one.name for each in work[number + 1 :])
-            place = max(place, places.get(one.name, -1)) if is_latest else place
+            place = max(place, places.get(one.name, -1)) if last[one.name] == number else place
         elif one.name in places:
             place = places[one.name]
             following[place + 1].append(one)
@@ -40,12 +43,17 @@ def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
             later = (places[each.name] for each in work[number:] if each.name in places)
             limit = next((index for index in later if script.cells[index].role in ANSWERS), len(script.cells))
             following[min(_past_missing(script.cells, place, present), limit) + 1].append(one)
+    return following
 
+
+def merged(script: Script, work: Sequence[Work]) -> list[Cell]:
+    """Return the cells to run before the tests."""
+    following = placed(script, work)
     cells = [Cell("", Role.ADDED, one.source, stop=one.stop) for one in following[0]]
     imports: list[Cell] = []
     for cell, own in zip(script.cells, following[1:], strict=True):
         if cell.role is Role.IMPORTS:
-            imports.append(cell)
+            imports = [cell._replace(source="\n".join(one.source for one in (*imports, cell)))]
         elif cell.role is Role.SKIPPED:
             cells += [Cell("", Role.GIVEN, line) for line in _used_imports(cell, script, work)]  # Each may fail.
         elif cell.role not in ANSWERS:

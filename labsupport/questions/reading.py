@@ -21,13 +21,13 @@ from typing import Any
 from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.questions import links, script
+from labsupport.questions.links import SERVERS
 from labsupport.questions.question import LESSON_MODULE, SETUP_CELL, Question, Released, check_cell_id, released
 from labsupport.questions.script import Role, Script
 
 BEGIN = "### BEGIN SOLUTION"
 END = "### END SOLUTION"
 WRITTEN_ANSWER = "written-answer"  # The review shows a cell with this tag, and no check marks it.
-SERVERS = ("Redis", "Nats", "RabbitMQ")
 POINTS = re.compile(r"points?[-:=_ ]*(\d*\.?\d+)|(\d*\.?\d+)[-_ ]*points?", re.IGNORECASE)
 LIKE_POINTS = re.compile(r"(?<![a-z])(?:points?|pts?|marks?)(?![a-z])", re.IGNORECASE)
 ASSERTION = re.compile(r"^[^#\n]*(?:\bassert|\bAssertionError\b|\braises\()", re.MULTILINE)
@@ -61,6 +61,16 @@ class Solved:
     visible: dict[str, links.Link]
     graded: dict[str, links.Link]
     notes: list[str]
+
+    def script(self, question: Question, is_secret: bool) -> Script:
+        """Return a released question's script without or with its hidden tests, on the whole notebook's servers."""
+        found = (self.graded if is_secret else self.visible)[question.id].script
+        last = next(reversed(self.graded.values())).script
+        servers = collections.Counter(question.measured.servers) | collections.Counter(last.servers)
+        full_score = question.measured.scores.get(question.id, found.full_score)
+        if question.has_hidden and not is_secret:
+            full_score = 0  # Only the whole cell's number is the score.
+        return found._replace(servers=sorted(servers.elements()), seed=question.script.seed, full_score=full_score)
 
 
 def solved_notebook(folder: Path) -> Path:
@@ -152,10 +162,13 @@ class _Reader:
 
         self._assign_ids(in_order([question for question, _, _ in found]))
         written = [dataclasses.replace(one, id=self.ids[one.cell]) for one in written]
-        questions = []
+        questions: list[Question] = []
         for index, (question, visible, graded) in zip(self.tests, found, strict=True):
             visible = self._as_released(visible)
             graded = self._as_released(graded)
+            if questions:
+                visible = links.continuing(self.links[questions[-1].id], visible)
+                graded = links.continuing(self.graded[questions[-1].id], graded)
             question = dataclasses.replace(question, id=self.ids[question.cell], script=visible.script)
             questions.append(question)
             self.links[question.id] = visible
@@ -179,8 +192,7 @@ class _Reader:
         """Return a link whose earlier test cells have the IDs of the learners' notebook."""
         ids = {one.name: check_cell_id(self.ids[one.name]) for one in link.script.cells if one.role is Role.TEST}
         cells = [one._replace(name=ids.get(one.name, one.name)) for one in link.script.cells]
-        used = {ids.get(name, name): indexes for name, indexes in link.used.items()}
-        return link._replace(script=link.script._replace(cells=cells), used=used)
+        return link._replace(script=link.script._replace(cells=cells))
 
     def _written_question(self, cell: Cell) -> Question | None:
         """Return the question of a text or an answer that has points, without an ID, or else None."""
@@ -238,7 +250,8 @@ class _Reader:
             return None
         points = 1 if points is None else points
         _require_gradable(cell, graded.script, points)
-        visible = self._link(index, self.visible, is_marked, own)
+        has_any_hidden = self.visible[: index + 1] != self.sources[: index + 1]
+        visible = self._link(index, self.visible, is_marked, own) if has_any_hidden else graded
         if _nbgrader(cell).get("grade"):
             graded = graded._replace(script=graded.script._replace(full_score=points))
             visible = visible._replace(script=visible.script._replace(full_score=points))

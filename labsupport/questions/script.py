@@ -16,7 +16,7 @@ class Role(str, enum.Enum):
 
     GIVEN = "given"
     SKIPPED = "skipped"  # This is a given cell with `SKIP_TAG`. It supplies only the imports that other cells need.
-    TEST = "test"  # This is an earlier test cell. It may fail, so each of its statements is tried.
+    TEST = "test"  # Later cells may need what it prepares, so its other statements still run after a failure.
     IMPORTS = "imports"  # These are the imports of a solution, which another right answer may lack.
     ANSWER = "answer"
     OWN = "own"  # This is the answer that the question tests.
@@ -48,13 +48,14 @@ class Cell(NamedTuple):
 
     @property
     def question(self) -> str:
-        """Return the ID of an earlier test cell's question, or "". Release 1.7.0 did not store it."""
+        """Return the ID of a test cell's question, or "". Release 1.7.0 did not store it."""
         found = re.fullmatch(r"check-(\d+)-(\d+)", self.name)
         return f"{found[1]}.{found[2]}" if found else ""
 
     def key(self, index: int) -> str:
-        """Return what identifies one of its statements in the other questions of the same notebook."""
-        return f"{hashlib.sha256(self.source.encode(errors='replace')).hexdigest()[:16]} {index}"
+        """Return what identifies one of its statements in the other runs of the notebook, also with hidden tests."""
+        text = self.question if self.role is Role.TEST and self.question else f"{self.name} {self.source}"
+        return f"{hashlib.sha256(text.encode(errors='replace')).hexdigest()[:16]} {index}"
 
     def has(self, key: str) -> bool:
         """Return whether a `key` is that of one of its statements."""
@@ -87,6 +88,21 @@ class Script(NamedTuple):
         cells = [Cell(*one)._replace(role=Role(one[1])) for one in script.cells]
         # Release 1.7.0 stored a list of slow statements in the place of the seed.
         return script._replace(cells=cells, seed=script.seed if isinstance(script.seed, int) else 0)
+
+
+class Asked(NamedTuple):
+    """A test cell whose result a run must explain. See `Script` for `needs` and `full_score`.
+
+    Attributes:
+        name, own: The IDs of the test cell and of the answer that it tests.
+        may_guess: See `attempts.retries`.
+    """
+
+    name: str
+    own: str
+    needs: Sequence[str]
+    full_score: float
+    may_guess: bool
 
 
 class Work(NamedTuple):

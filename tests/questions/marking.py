@@ -1,19 +1,23 @@
 """Mark a learner's notebook in this process, as `grade` and as ``%%check`` would."""
 
-import dataclasses
 import json
 from unittest import mock
 
-from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Lesson
-from labsupport.checks.run import Run, run_check
+from labsupport.checks.run import run_check
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.publish import conversion
-from labsupport.questions import planning, reading
+from labsupport.publish.solution_runs import SolutionRuns
+from labsupport.questions import reading
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.script import Work
+from labsupport.questions.sharing import SharedRuns, Submitted
 from tests.questions.authoring import NAME, code, save
+
+
+def _lend(kind):
+    return kind().start(external=False)
 
 
 class Quiz:
@@ -22,8 +26,9 @@ class Quiz:
     def __init__(self, root, lesson, forks):
         save(root / "solutions" / NAME, lesson)
         self.solved = reading.read((root / "solutions" / NAME).read_text(), root / "lessons/lab_checks/l60_quiz")
-        self.questions = self.solved.public.questions
         self.forks = forks
+        self.runs = SolutionRuns(self.solved, self.solved.public.questions, {}, forks.launch, _lend)
+        self.questions = self.runs.questions({})
         with mock.patch.object(conversion.catalogue, "find", {one.id: one for one in self.questions}.get):
             self._given = conversion.converted(self.solved.text)
         self.cells = self._given["cells"]
@@ -49,39 +54,39 @@ class Quiz:
         answer.launch = self.forks.launch
         return run_check(question, answer, seed=1, interactive=is_history)
 
+    def judged(self, cells):
+        """Return the verdict and the `GradedAnswer` of each attempt at each question, as the grader's rounds do."""
+        found = self._pristine.assemble(self._pristine.recognized(self._parsed(cells)))
+        left = [[] if answer.missing else [answer, *answer.alternatives] for answer in found]
+        tried = [[] for _ in found]
+        while any(left):
+            submitted = {
+                index: Submitted(question, [Work(*part) for part in attempts.pop(0).parts], {})
+                for index, (question, attempts) in enumerate(zip(self.questions, left, strict=True))
+                if attempts
+            }
+            runs = SharedRuns(submitted.values())
+            for index, (question, work, _) in submitted.items():
+                plain = question.answer(work, is_history=False)
+                graded = GradedAnswer(plain.takes, plain.kind, plain.data, launch=self.forks.launch, runs=runs)
+                verdict = run_check(question, graded, seed=1)
+                assert verdict.outcome.value != "unknown", verdict
+                tried[index].append((verdict, graded))
+        return tried
+
     def grade(self, cells):
         """Return the points for each question."""
-        marks = []
-        found = self._pristine.assemble(self._pristine.recognized(self._parsed(cells)))
-        for question, answer in zip(self.questions, found, strict=True):
-            attempts = [] if answer.missing else [answer, *answer.alternatives]
-            verdicts = [self._judged(question, [Work(*part) for part in one.parts], False) for one in attempts]
-            assert all(one.outcome.value != "unknown" for one in verdicts), verdicts
-            marks.append(question.points * max((one.credit for one in verdicts), default=0))
-        return marks
+        credits = [max((verdict.credit for verdict, _ in tried), default=0) for tried in self.judged(cells)]
+        return [question.points * credit for question, credit in zip(self.questions, credits, strict=True)]
 
     def results(self, cells):
         """Return the points for each question, or "queue" if other answers have spoiled it."""
         results = []
-        endless = set()
-        found = self._pristine.assemble(self._pristine.recognized(self._parsed(cells)))
-        for question, answer in zip(self.questions, found, strict=True):
-            tried = []
-            for attempt in [] if answer.missing else [answer, *answer.alternatives]:
-                plain = question.answer([Work(*part) for part in attempt.parts], is_history=False)
-                graded = GradedAnswer(plain.takes, plain.kind, plain.data, launch=self.forks.launch, endless=endless)
-                verdict = run_check(question, graded, seed=1)
-                assert verdict.outcome.value != "unknown", verdict
-                tried.append((verdict.credit, graded.is_spoiled))
-            credit = max((credit for credit, _ in tried), default=0)
-            is_spoiled = credit < 1 and any(is_spoiled for _, is_spoiled in tried)
+        for question, tried in zip(self.questions, self.judged(cells), strict=True):
+            credit = max((verdict.credit for verdict, _ in tried), default=0)
+            is_spoiled = credit < 1 and any(answer.is_spoiled for _, answer in tried)
             results.append("queue" if is_spoiled else question.points * credit)
         return results
-
-    def plan(self, question):
-        answer = Answer((), "source", b"", launch=self.forks.launch)
-        run = Run(question, 1, answer.interrupted, lend=lambda kind: kind().start(external=False))
-        return planning.planned(self.solved.visible[question.id], {}, answer, run)
 
     def check(self, cells, has_ids):
         """Return the points that each test cell shows when the notebook runs from top to bottom."""
@@ -89,6 +94,5 @@ class Quiz:
         marks = []
         for question in self.questions:
             end = next(index for index, one in enumerate(history) if one.source.startswith(f"%%check {question.id}\n"))
-            released = dataclasses.replace(question, script=self.plan(question).script)
-            marks.append(question.points * self._judged(released, history[: end + 1], True).credit)
+            marks.append(question.points * self._judged(question, history[: end + 1], True).credit)
         return marks

@@ -18,8 +18,10 @@ def folder(tmp_path):
     return tmp_path
 
 
-def test_only_a_regrade_corrects_the_two_wrong_marks(folder):
+def test_a_regrade_corrects_two_wrong_marks_and_queues_a_question_whose_solution_fails(folder):
     assert points(grade(folder, folder / "own")) == {"ada": [2, 1, 1, 1], "ben": [0, 1, 0, 1]}
-    labsupport("grade", "--out", folder / "out", "--extra", folder / "own", "--regrade", "--jobs", 1)
-    assert points(grade(folder, folder / "own")) == {"ada": [2, 1, 1, 1], "ben": [0, 0, 1, 1]}
-    assert "60.4 runs without `acquire('a trial')`" in labsupport("release", "--extra", folder / "own")
+    labsupport("grade", "--out", folder / "out", "--extra", folder / "own", "--regrade", "--jobs", 1, status=1)
+    found = grade(folder, folder / "own", status=1)
+    assert points(found) == {"ada": [2, 1, 1, 0], "ben": [0, 0, 1, 0]}
+    assert [one["60.4"]["verdict"] for one in found.values()] == ["unknown"] * 2
+    assert "`acquire('a trial')` runs first" in labsupport("release", "--extra", folder / "own", status=2)

@@ -6,10 +6,10 @@ import math
 import pytest
 from testbook import testbook
 
+from labsupport.errors import LearnerError
 from labsupport.observe.child import process
 from labsupport.publish import conversion, questions
 from labsupport.questions import trying
-from labsupport.questions.question import released
 from labsupport.questions.script import Work
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, labsupport, save, solution
 from tests.questions.marking import Quiz
@@ -17,7 +17,7 @@ from tests.questions.marking import Quiz
 WRONG = "def majority(n): return (n + 1) // 2"
 ACQUIRE = "def acquire(owner): return locks.setdefault('lock', owner) == owner"
 RELEASE = "def count(): return len(locks)"
-LOCKS = ["locks = {}", solution(ACQUIRE), "assert acquire('ann')", solution(RELEASE), "assert count() == 0"]
+LOCKS = ["locks = {}", solution(ACQUIRE), "assert acquire('ann')", solution(RELEASE), "assert count() == 1"]
 FREE = [*LOCKS[:3], solution("def free(): locks.clear()"), "free()\nassert not locks"]
 EXPIRE = "def expire(): rows.clear()"
 TABLE = "rows = []\ndef grant(n): rows.append(n)"
@@ -34,8 +34,7 @@ def graded(tests, points=4):
         (LOCKS, [([], ACQUIRE, ["print(acquire('bob'))"]), RELEASE], [1, 1]),
         (LOCKS, [f"{ACQUIRE}\nacquire('ann')", RELEASE], [1, 1]),
         (LOCKS, [([], ACQUIRE, ["locks['lock'] = 'bob'"]), (["import os\nos._exit(1)"], RELEASE, [])], [1, 1]),
-        (LOCKS, [([], "def acquire(owner): pass", ["acquire(1)"]), "def count(): return 1"], [0, 0]),
-        ([*LOCKS[:2], "acquire('bob')", *LOCKS[2:]], [ACQUIRE, RELEASE], [1, 1]),
+        (LOCKS, [([], "def acquire(owner): pass", ["acquire(1)"]), "def count(): return 0"], [0, 0]),
         # A retry leaves out nothing that an earlier test needs to take the lock.
         (FREE, [(["KEY = 'lock'"], ACQUIRE.replace("'lock'", "KEY"), []), "def free(): pass"], [1, 0]),
         (FREE, [([], "def acquire(owner): pass", [ACQUIRE]), "def free(): pass"], [1, 0]),
@@ -50,14 +49,14 @@ def graded(tests, points=4):
             [(["k = 5"], MAJORITY, []), "q = 5"],
             [1, 0],
         ),
-        # The given trial call is left out, but not the call that fills the table.
+        # No given statement is left out.
         (
             [
                 f"{TABLE}\nlog = []",
                 "grant(5)",
                 solution(EXPIRE),
                 "log.append(expire)",
-                "expire()\nassert not rows and not log",
+                "expire()\nassert not rows and log",
             ],
             ["def expire(): pass"],
             [0],
@@ -153,8 +152,6 @@ def test_hidden_tests_give_the_score(tmp_path, forks):
 @pytest.mark.parametrize("endless", ["while True: pass", "!sleep 1000"])
 def test_an_endless_statement_costs_only_its_own_question(tmp_path, forks, monkeypatch, endless):
     quiz = Quiz(tmp_path, [MAJORITY, MAJORITY_TESTS, solution("q = majority(5)"), "assert q == 3"], forks)
-    for question in quiz.questions:
-        quiz.plan(question)
     monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
     monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 0.2)
     assert quiz.grade(quiz.filled(f"{MAJORITY}\n{endless}", "q = majority(5)")) == [0, 1]
@@ -164,7 +161,6 @@ def test_an_earlier_test_that_hangs_is_awaited_once_and_still_defines_its_names(
     log = tmp_path / "runs"
     lesson = [MAJORITY, f"{MAJORITY_TESTS}\nassert majority(5) == 3\nN = 3", solution("q = 3"), "assert q == N"]
     quiz = Quiz(tmp_path, lesson, forks)
-    quiz.plan(quiz.questions[1])
     monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
     monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 0.2)
     endless = f"def majority(n):\n    open({str(log)!r}, 'a').write('x')\n    while True: pass"
@@ -184,17 +180,6 @@ def test_a_failure_names_an_earlier_test_that_failed_on_the_same_data(tmp_path, 
     work = [Work(quiz.cells[index]["id"], one) for index, one in zip(quiz.answers, [UNSOLVED, last], strict=True)]
     verdict = quiz._judged(quiz.questions[1], work, True)
     assert not verdict and ("The tests of 60.1 ran first" in verdict.summary) == is_named
-
-
-def test_earlier_tests_that_only_the_visible_tests_cannot_follow_still_run_before_the_hidden_ones(tmp_path, forks):
-    handover = hidden("locks['old'] = locks.pop('lock')")
-    last = "assert acquire('bob')\n" + hidden("free('old')\nassert 'old' not in locks")
-    free = "def free(key): locks.pop(key, None)"
-    lesson = [*LOCKS[:2], f"{LOCKS[2]}\n{handover}", solution(free), last]
-    quiz = Quiz(tmp_path, lesson, forks)
-    with questions.written(questions.outdated(tmp_path)):
-        quiz.questions = released(quiz.questions[0].folder).questions
-    assert [quiz.grade(quiz.filled(ACQUIRE, one)) for one in (free, "def free(key): pass")] == [[1, 1], [1, 0]]
 
 
 def test_the_hidden_tests_of_an_earlier_question_run_only_before_hidden_tests(tmp_path, forks):
@@ -244,13 +229,14 @@ ADD = ["rows = []", solution("def add(): rows.append(1)"), "add()\nassert rows"]
     ("lesson", "note"),
     [
         ([*ADD, solution(EXPIRE), "expire()\nassert not rows"], ""),
-        (LOCKS, "60.2 runs without the earlier tests"),
-        ([*ADD, solution("rows.append(2)"), code("assert rows", "points-1")], "60.2 passes even the starter"),
-        ([*ADD[:2], code(ADD[2], "points-1"), MAJORITY, graded("majority(6) - len(rows)")], "60.2 runs without the"),
-        (["import random", solution("q = random.random()"), "assert q < 0.5"], "60.1 fails the solution with some"),
+        (
+            [*ADD[:2], code(ADD[2], "points-1"), MAJORITY, graded("majority(6) - len(rows)")],
+            "60.2 gives the solution only 3",
+        ),
+        (["import random", solution("q = random.random()"), "assert q < 0.5"], "a solution fails with some random"),
     ],
 )
-def test_release_notes_and_does_not_refuse_what_fails_from_top_to_bottom(tmp_path, capsys, monkeypatch, lesson, note):
+def test_release_notes_what_may_surprise_the_author(tmp_path, capsys, monkeypatch, lesson, note):
     monkeypatch.setattr(questions, "SLOW_CELL_S", math.inf)  # On a busy machine, any cell can be slow.
     save(tmp_path / "solutions" / NAME, lesson)
     questions.outdated(tmp_path)
@@ -297,17 +283,23 @@ def test_nbgraders_spellings_of_a_marker_keep_the_given_code(tmp_path, forks, ma
     assert quiz.cells[1]["source"] == conversion.without_solution(MAJORITY, "")
 
 
-def test_release_names_each_difference_from_a_plain_run(tmp_path, capsys):
-    lesson = [*LOCKS[:2], "acquire('bob')", code("locks.clear\nassert acquire('ann')", "points-1")]
-    save(tmp_path / "solutions" / NAME, [*lesson, MAJORITY, graded("assert not locks\nmajority(4)")])
-    questions.outdated(tmp_path)
-    printed = capsys.readouterr().out
-    for note in (
-        "60.1 runs without `acquire('bob')`",
-        "60.2 runs without the earlier",
-        "60.2 gives the solution only 3",
-    ):
-        assert note in printed
+@pytest.mark.parametrize(
+    ("lesson", "words"),
+    [
+        ([*LOCKS[:4], "assert count() == 0"], "solution of 60.2.*assert 1 == 0.*passes without the earlier tests"),
+        ([*LOCKS[:2], "acquire('bob')", LOCKS[2]], r"solution of 60.1.*The given `acquire\('bob'\)` runs first"),
+        (
+            [*LOCKS[:2], hidden(LOCKS[2]), *LOCKS[3:]],
+            "solution of 60.2.*needs an earlier hidden test",
+        ),
+        ([*ADD, solution("rows.append(2)"), code("assert rows", "points-1")], "starter of 60.2.*an earlier test"),
+        (["import os\nos._exit(0)", *LOCKS], r"the given `os._exit\(0\)` ends the process.*skip-execution"),
+    ],
+)
+def test_release_refuses_what_fails_from_top_to_bottom_and_names_the_cause(tmp_path, lesson, words):
+    save(tmp_path / "solutions" / NAME, lesson)
+    with pytest.raises(LearnerError, match=f"(?s){words}"):
+        questions.outdated(tmp_path)
 
 
 def test_the_check_replays_no_statement_that_failed_or_was_interrupted(tmp_path, monkeypatch):

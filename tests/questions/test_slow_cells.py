@@ -1,4 +1,4 @@
-"""A given cell runs once for each test below it and no more often, or never if it is a tagged demonstration."""
+"""A given cell runs once for each learner, or twice with hidden tests, or never if it is a tagged demonstration."""
 
 import collections
 import json
@@ -36,52 +36,27 @@ def test_release_runs_each_solution_and_each_starter_once(tmp_path):
     ]
     save(tmp_path / "solutions" / NAME, lesson)
     questions.outdated(tmp_path)
-    assert counts(log) == {"given": 2 + 3}  # With hidden tests, the solution has two runs.
+    assert counts(log) == {"given": 2 + 2}  # With hidden tests, the solutions have two runs.
 
 
-# A grading process that notes each question which it plans.
-WORKER = """
-import sys
-from labsupport.grading.execution import worker
-from labsupport.questions import planning
-
-def choose(trial, choose=planning._Trial.choose):
-    with open(sys.argv[1], "a") as log:
-        log.write("plan ")
-    return choose(trial)
-
-planning._Trial.choose = choose
-worker.main()
-"""
-GRADE = """
-import sys
-from labsupport.cli import main
-from labsupport.grading.execution import pool
-
-pool.garbage.paused_command = lambda module: [sys.executable, "-c", *sys.argv[1:3]]
-sys.exit(main(sys.argv[3:]))
-"""
-
-
-def test_grade_plans_each_question_once_for_all_its_processes(tmp_path):
+@pytest.mark.parametrize(
+    ("tests", "answers", "marks", "runs"),
+    [
+        ("assert qX == 1", ["1", "1", "1", "1"], [1, 1, 1, 1], 1),
+        (f"assert qX\n{hidden('assert qX == 1')}", ["1", "1", "1", "1"], [1, 1, 1, 1], 2),
+        # A failed answer is tried below the solutions, and a crash costs a further run.
+        ("assert qX == 1", ["2 - 1", "2", "1", "1"], [1, 0, 1, 1], 2),
+        (f"assert qX\n{hidden('assert qX == 1')}", ["2 - 1", "2", "1", "1"], [1, 0, 1, 1], 3),
+        ("assert qX == 1", ["1", "__import__('os')._exit(0)", "1", "1"], [1, 0, 1, 1], 2),
+    ],
+)
+def test_a_notebook_runs_once_for_all_its_questions(tmp_path, forks, tests, answers, marks, runs):
     log = tmp_path / "runs"
-    lesson = [
-        solution("q = 3"),
-        "assert q",
-        f"assert q > 1\n{hidden('assert q != 86420')}",
-    ]
-    save(tmp_path / "own/solutions" / NAME, lesson)
-    labsupport("release", "--extra", tmp_path / "own")
-    for number in range(6):
-        save(
-            tmp_path / f"class/l{number}" / NAME,
-            answered(tmp_path / "own/lessons" / NAME, {"60.1": f"q = {number + 2}"}),
-        )
-    options = ["--out", tmp_path / "out", "--extra", tmp_path / "own", "--jobs", 3, "--json", "--allow-unsandboxed"]
-    done = run(ROOT, "-c", GRADE, WORKER, str(log), "grade", *map(str, [tmp_path / "class", *options]))
-    assert [one["lessons"][0]["points"] for one in json.loads(done.stdout)["learners"]] == [2] * 6, done.stderr
-    assert counts(log) == {"plan": 3}
-    assert not [path for path in tmp_path.glob("own/lessons/**/*") if path.is_file() and b"86420" in path.read_bytes()]
+    pairs = [(solution(f"q{n} = 1"), tests.replace("X", str(n))) for n in range(4)]
+    quiz = Quiz(tmp_path, [logging(log, "given"), *(cell for pair in pairs for cell in pair)], forks)
+    log.unlink()
+    cells = quiz.filled(*((["# A note"], f"q{n} = {one}", ["# Another"]) for n, one in enumerate(answers)))
+    assert (quiz.grade(cells), counts(log)) == (marks, {"given": runs})
 
 
 @pytest.mark.parametrize("magic", ["", "%%time\n", "%%bash\n"])

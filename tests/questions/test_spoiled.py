@@ -206,8 +206,6 @@ def test_the_earlier_answer_may_be_deleted_or_duplicated_or_have_lost_its_id(tmp
 
 def test_an_earlier_test_that_hung_runs_again_with_the_solution(tmp_path, forks, monkeypatch):
     quiz = Quiz(tmp_path, LOCKS, forks)
-    for question in quiz.questions:
-        quiz.plan(question)
     monkeypatch.setattr(trying, "TIME_LIMIT_S", 1.0)
     monkeypatch.setattr(process, "BUSY_LOOP_CPU_S", 0.2)
     assert quiz.results(quiz.filled("def acquire(owner):\n    while True: pass", FREE)) == [0, "queue"]

@@ -41,7 +41,7 @@ class Code:
 
 @dataclasses.dataclass(frozen=True)
 class Order:
-    """A request to a grading process: files to read, a question to plan, or exercises of one notebook to judge.
+    """A request to a grading process: files to read, or exercises of one notebook to judge.
 
     An order without `files` is self-contained, so another machine can execute it.
 
@@ -52,8 +52,6 @@ class Order:
         cell_s: The time limit of the cells that define one answer.
         alone: Whether no other grading request runs at the same time.
         references: The reference solutions by exercise ID, which a remote worker judges after a failed answer.
-        to_plan: The ID of a question whose solution is to be tried; see `questions.planning`.
-        plans: The plans that other processes have made for the questions among the `exercises`.
     """
 
     files: tuple[FileRequest, ...] = ()
@@ -63,8 +61,6 @@ class Order:
     cell_s: float = 20.0
     alone: bool = False
     references: dict[str, Code] = dataclasses.field(default_factory=dict)
-    to_plan: str = ""
-    plans: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -109,11 +105,10 @@ class Judgment:
 
 @dataclasses.dataclass(frozen=True)
 class Reply:
-    """The reply to a grading request: the contents of each requested file, each exercise's result, or new plans."""
+    """The reply to a grading request: the contents of each requested file, and each exercise's result."""
 
     files: tuple[FileContents, ...] = ()
     judgments: dict[str, Judgment] = dataclasses.field(default_factory=dict)
-    plans: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
 class Runner(Protocol):

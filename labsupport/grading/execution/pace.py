@@ -28,23 +28,32 @@ UNDECIDED_OVERLOAD_FACTOR = 5.0
 Sample = tuple[float, float]
 
 
-@contextlib.contextmanager
-def watched(limit_s: float, stop: Callable[[], object]) -> Iterator[list[Sample]]:
-    """Sample the machine's load while the `with` block runs, and yield the list that receives the samples.
+class Watch:
+    """The time limit and the load samples of a check. A run of several tests starts both anew after each."""
 
-    Call `stop` once the block has run for longer than `limit_s`.
-    """
-    began, samples = time.monotonic(), list[Sample]()
+    def __init__(self) -> None:
+        self._began = time.monotonic()
+        self._samples: list[Sample] = []
 
-    def take_sample() -> None:
-        if time.monotonic() - began > limit_s:
-            stop()
-        samples.append(work())
+    @contextlib.contextmanager
+    def running(self, limit_s: float, stop: Callable[[], object]) -> Iterator[None]:
+        """Sample the machine's load while the `with` block runs. Call `stop` once a lap is longer than `limit_s`."""
 
-    with every(SAMPLE_INTERVAL_S, take_sample):
-        yield samples
-    if time.monotonic() - began < MIN_CHECK_TIMEOUT_S:
-        samples.clear()
+        def take_sample() -> None:
+            if time.monotonic() - self._began > limit_s:
+                stop()
+            self._samples.append(work())
+
+        self.lap()
+        with every(SAMPLE_INTERVAL_S, take_sample):
+            yield
+
+    def lap(self) -> list[Sample]:
+        """Start a new lap. Return the samples of the last one, or none if it was too short to miss a deadline."""
+        samples = self._samples if time.monotonic() - self._began >= MIN_CHECK_TIMEOUT_S else []
+        self._began = time.monotonic()
+        self._samples = []
+        return samples
 
 
 def work() -> Sample:

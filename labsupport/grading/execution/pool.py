@@ -17,10 +17,9 @@ import psutil
 from labsupport.errors import LabError
 from labsupport.grading import records
 from labsupport.grading.execution.orders import Key, Order, Reply, Settings
-from labsupport.lessons.catalogue import defined_in, lesson_of, name_of
+from labsupport.lessons.catalogue import lesson_of, name_of
 from labsupport.processes import capacity, garbage, orphans
 from labsupport.processes.owned import OwnedProcess
-from labsupport.questions.question import Question
 from labsupport.services.commands import prefetch
 
 MAX_PROCESSES_PER_CORE = 4  # Checks of real systems mostly wait, so several grading processes can share a core.
@@ -51,9 +50,6 @@ class Pool(contextlib.AbstractContextManager["Pool"]):
         self._processes: list[GradingProcess] = []
         self._installed_lessons: set[str] = set()
         self._is_closed = False
-        exercises = (one for module in settings.modules for one in defined_in(module).exercises)
-        self._questions = {one.id for one in exercises if isinstance(one, Question)}
-        self._plans: dict[str, Mapping[str, str]] = {}  # Each question is planned once, and all processes get that.
 
     def run(self, orders: Mapping[Key, Order]) -> Iterator[tuple[Key, Reply | None]]:
         """Execute the grading requests, and yield each request's key and reply as the reply arrives.
@@ -68,17 +64,6 @@ class Pool(contextlib.AbstractContextManager["Pool"]):
             # Install the lesson's programs now, because grading processes have no network to download them.
             prefetch.bring(lesson)
             self._installed_lessons.add(lesson)
-        asked = {exercise: order for order in orders.values() for exercise in order.exercises}
-        unplanned = {
-            exercise: Order(to_plan=exercise, timeout_s=order.timeout_s)
-            for exercise, order in asked.items()
-            if exercise in self._questions and exercise not in self._plans
-        }
-        for exercise, reply in self._run(unplanned):
-            self._plans[exercise] = reply.plans if reply else {}
-        yield from self._run(orders)
-
-    def _run(self, orders: Mapping[Key, Order]) -> Iterator[tuple[Key, Reply | None]]:
         waiting = collections.deque(orders)
         running: dict[Future[Reply | None], Key] = {}
         while waiting or running:
@@ -94,12 +79,8 @@ class Pool(contextlib.AbstractContextManager["Pool"]):
 
     def _execute(self, order: Order) -> Reply | None:
         process = self._idle_process(order)
-        plans = {key: plan for one in order.exercises for key, plan in self._plans.get(one, {}).items()}
         # A failed answer is checked with two seeds.
-        reply = process.request(
-            dataclasses.replace(order, plans=plans),
-            2 * order.timeout_s * len(order.exercises or [order.to_plan]) + GRACE_S,
-        )
+        reply = process.request(order, 2 * order.timeout_s * max(1, len(order.exercises)) + GRACE_S)
         if reply is None:
             process.close()
         else:

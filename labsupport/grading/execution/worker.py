@@ -8,6 +8,7 @@ it has started end with it.
 from __future__ import annotations
 
 import base64
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -15,7 +16,7 @@ import importlib
 import json
 import os
 import sys
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from labsupport.checks.answer import Answer
@@ -24,7 +25,7 @@ from labsupport.grading import records
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.execution import causes
 from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
-from labsupport.grading.execution.pace import is_scarce, watched, work
+from labsupport.grading.execution.pace import Sample, Watch, is_scarce, work
 from labsupport.grading.execution.reading import SandboxedReader
 from labsupport.grading.execution.server_pool import Servers
 from labsupport.grading.sandbox import isolation
@@ -35,11 +36,11 @@ from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.failures import MALFORMED_REPORT_ERRORS, MAX_LINE_LENGTH, MAX_OUTPUT_BYTES, Failure, Stuck
 from labsupport.observe.child.process import MAX_REPORT_BYTES, IsolatedLaunch, result_by_cpu_time
 from labsupport.processes import garbage
-from labsupport.questions import planning
-from labsupport.questions.check import new_plans
+from labsupport.questions.check import servers_of
 from labsupport.questions.hidden import GradedAnswer
-from labsupport.questions.question import CELLS, Question, encoded
+from labsupport.questions.question import CELLS, Question, check_cell_id, encoded
 from labsupport.questions.script import Work
+from labsupport.questions.sharing import SharedRuns, Submitted
 
 DEFINE = "labsupport.grading.assembly.kernel:define"  # Only the sandbox imports this driver, which loads IPython.
 # To save time, the grader first runs the cells of all of a notebook's exercises in one process. If that takes longer
@@ -64,7 +65,11 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._lessons = {exercise.id: lesson for lesson in lessons for exercise in lesson.exercises}
         self._made: dict[str, Sequence[str]] = {}  # These are the folders of generated modules, by prepared exercise.
         self._shown: set[str] = set()
-        self._endless: set[str] = set()
+        self._runs = SharedRuns()
+        self._watch = Watch()
+        # One run serves several questions, so what happens during each test is kept under the ID of its cell.
+        self._samples: dict[str, list[Sample]] = collections.defaultdict(list)
+        self._exceeded_memory: set[str] = set()
         # An error here would stop the whole class's grading. `_prepare` raises it again, for one request only.
         with contextlib.suppress(Exception):
             self._shown.update(*(self._lessons[id_].modules() for id_ in settings.first_exercises))
@@ -109,25 +114,11 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
     def execute(self, order: Order) -> Reply:
         """Execute a grading request: read the files that it lists, and judge the exercises that it contains."""
         files = tuple(map(self._reader.read, order.files))
-        if not (order.exercises or order.to_plan):
+        if not order.exercises:
             return Reply(files)
         self._reader.close()
-        self._prepare(order.exercises or [order.to_plan])
-        if order.to_plan:
-            return Reply(plans=self._plans(order))
-        planning.adopt(order.plans)
+        self._prepare(order.exercises)
         return Reply(files, self._judgments(order))
-
-    def _plans(self, order: Order) -> dict[str, str]:
-        """Plan a question. If that fails, its check tries again, and reports the reason in its verdict."""
-        question = self._exercises[order.to_plan]
-        assert isinstance(question, Question)
-        with Sandbox(self.zygote) as sandbox, contextlib.suppress(Exception):
-            answer = Answer((), "source", b"", launch=self._launcher(sandbox, [question.id]))
-            run = Run(question, order.seed, answer.interrupted, self.servers.lend)
-            with watched(order.timeout_s, answer.interrupted.set):
-                return new_plans(question, answer, run)
-        return {}
 
     def _judgments(self, order: Order) -> dict[str, Judgment]:
         """Run the checks for the exercises in a grading request. Each gets a verdict, whatever the submitted code does.
@@ -135,7 +126,14 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         The cells of all exercises first run in one process, as they did in the notebook. If that does not define an
         exercise's objects, its cells run again in a separate process. Each check starts in an empty sandbox.
         """
-        self._endless = set()
+        submitted = [
+            Submitted(question, [Work(*part) for part in code.parts], code.files)
+            for exercise, code in order.exercises.items()
+            if isinstance(question := self._exercises[exercise], Question)
+        ]
+        self._runs = SharedRuns(submitted, self._end_stretch)
+        self._samples.clear()
+        self._exceeded_memory.clear()
         with Sandbox(self.zygote) as sandbox:
             plain = {
                 exercise: code.parts
@@ -153,6 +151,13 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             return {exercise: dataclasses.replace(one, starved=False) for exercise, one in judgments.items()}
         return judgments
 
+    def _end_stretch(self, name: str) -> None:
+        """Attribute the load and the use of memory since the last call to a check, and restart the time limit."""
+        self._samples[name] += self._watch.lap()
+        if self._node_exceeded_memory:
+            self._exceeded_memory.add(name)
+        self._node_exceeded_memory = False
+
     def _judgment(self, sandbox: Sandbox, order: Order, exercise_id: str, objects: bytes) -> Judgment:
         """Run the check for one exercise of a grading request, and return the result.
 
@@ -163,21 +168,29 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         """
         exercise = self._exercises[exercise_id]
         code = order.exercises[exercise_id]
+        name = check_cell_id(exercise_id)
+        apart: Callable[[], Any] | None = self._apart if self.zygote.isolated or self._settings.landlock_abi else None
+        if isinstance(exercise, Question):
+            apart = functools.partial(self._new_sandbox, exercise)
         for attempt in range(TRIES):
-            sandbox.clear()
-            self._node_exceeded_memory = False
+            if not isinstance(exercise, Question):
+                sandbox.clear()
             answer = GradedAnswer(
                 exercise.takes,
                 "pickle",
                 b"" if attempt else objects,
                 files=code.files,
-                endless=self._endless,
+                runs=self._runs,
                 launch=self._launcher(sandbox, [exercise_id]),
-                apart=self._apart if self.zygote.isolated or self._settings.landlock_abi else None,
+                apart=apart,
                 prepare=functools.partial(_define, cells=code.parts, path=self._made[exercise_id], cell_s=order.cell_s),
             )
-            with watched(order.timeout_s, answer.interrupted.set) as samples:
+            with self._watch.running(order.timeout_s, answer.interrupted.set):
                 verdict = run_check(exercise, answer, seed=order.seed, lend=self.servers.lend, has_lines=False)
+            self._end_stretch(name)
+            samples = self._samples.pop(name)
+            was_killed = name in self._exceeded_memory or sandbox.exceeded_memory()
+            self._exceeded_memory.discard(name)
             has_started = any(child.has_started for child in answer.children)
             if verdict.outcome is Outcome.UNKNOWN and answer.interrupted.is_set() and has_started:
                 summary = f"your code did not finish the check within {order.timeout_s:g} seconds"
@@ -190,7 +203,6 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         is_undecided = verdict.outcome is Outcome.UNKNOWN or answer.interrupted.is_set()
         starved = may_be_late and is_scarce(samples, is_undecided)
         raised = causes.exceptions(answer, verdict)
-        was_killed = self._node_exceeded_memory or sandbox.exceeded_memory()
         verdict = causes.with_memory_limit(_short(verdict), was_killed, raised)
         review = causes.reason_for_review(verdict, code, bool(verdict.situations and exercise.replay), raised)
         is_last_run = order.seed == DEFAULT_SEED or not _may_depend_on_seed(verdict, answer)
@@ -226,6 +238,16 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         with Sandbox(self.zygote, alone=True) as sandbox:
             try:
                 yield IsolatedLaunch(sandbox.launch) if self.zygote.isolated else sandbox.launch
+            finally:
+                self._node_exceeded_memory |= sandbox.exceeded_memory()
+
+    @contextlib.contextmanager
+    def _new_sandbox(self, question: Question) -> Iterator[Any]:
+        """Yield a function that starts a run of a question's notebook, where no earlier run has left anything."""
+        bind = IsolatedLaunch if self.zygote.isolated else functools.partial
+        with Sandbox(self.zygote) as sandbox:
+            try:
+                yield bind(sandbox.launch, needs_network=bool(servers_of(question)))
             finally:
                 self._node_exceeded_memory |= sandbox.exceeded_memory()
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import copy
 import functools
 import json
 import math
 import os
 import pathlib
+import re
 import select
 import selectors
 import signal
@@ -57,6 +59,8 @@ SLOW_START_S = 5.0  # A child that has not begun to load the answer after this l
 STALL_SAMPLE_INTERVAL_S = 0.1
 SYNC_TIMEOUT_S = 60.0  # `sync` waits only for the check's own threads, which normally take under a millisecond.
 SYNC_POLL_INTERVAL_S = 0.001
+SECTION = re.compile(reports.SECTION % rb"([^\0]{0,200})")
+MAX_SECTIONS = 2_000  # The output of further sections is discarded.
 
 T = TypeVar("T")
 
@@ -171,6 +175,7 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self._updated = threading.Condition()
         self._result: list[Any] = []
         self._output = bytearray()
+        self._sections: dict[bytes, bytearray] = {}
         self._printed_bytes = 0
         self._ended = threading.Event()
         self._has_directory = not isinstance(launch, IsolatedLaunch)
@@ -293,6 +298,13 @@ class Child(contextlib.AbstractContextManager["Child"]):
             half = self._max_output_bytes // 2
             text = text[:half] + b"\n[...]\n" + text[-half:]
         return text.decode(errors="replace")
+
+    def excerpt(self, sections: Sequence[str], failure: Failure | None) -> Child:
+        """Return this process, which must have ended, as if it had printed only these sections and raised `failure`."""
+        part = copy.copy(self)
+        part._output = bytearray().join(self._sections.get(name.encode(), b"") for name in sections)
+        part.failure = failure
+        return part
 
     # ---------------------------------------------------------------- order, time and stalls
 
@@ -539,8 +551,18 @@ class Child(contextlib.AbstractContextManager["Child"]):
             self.tape.add_output(data)
         self._output += data
         self._printed_bytes += len(data)
+        if b"\x1e\0" in self._output[-len(data) - 1 :]:
+            self._split_output()
         if len(self._output) > 4 * self._max_output_bytes:
             del self._output[self._max_output_bytes : -self._max_output_bytes]
+
+    def _split_output(self) -> None:
+        """Move the output that follows each section's mark into that section, which has a size limit of its own."""
+        self._output[:], *following = SECTION.split(bytes(self._output))
+        for name, text in zip(following[::2], following[1::2], strict=True):
+            self._output = bytearray(text)
+            if len(self._sections) < MAX_SECTIONS:
+                self._sections[name] = self._output
 
     def _handle_report(self, line: bytes) -> None:
         # Ignore a line that is not a valid report. Such a line can come only from the learner's code writing to the

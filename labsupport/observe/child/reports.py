@@ -19,6 +19,8 @@ LOADING = "loading the answer"
 # This event describes an exception of the learner's code that a library has caught. It never decides a verdict.
 NOTICED = "noticed an exception"
 SLEEP = "began a sleep"  # This event has the fields of a `Sleep`.
+# A child prints this, with a name, to start a section of its output. See `Child.excerpt`.
+SECTION = b"\0\x1esection %b\x1e\0"
 
 
 class Event(NamedTuple):
