@@ -5,25 +5,31 @@ grader releases it, and the same model-written answers go into both sets of rele
 same code in any answer. A time covers the commands that lead from the submitted files to a table of marks. labsupport
 uses its sandbox, and nbgrader gets one process per core.
 
-``bench nbgrader/marks`` only compares the marks of six submissions. ``bench nbgrader/slow`` only grades a second
-notebook, whose ten questions stand below a given cell of two seconds, with and without the tag skip-execution.
+The four notebooks of `ordinary_notebooks` follow, each with 12 and 60 learners, of whom every third has a wrong answer.
+Processor time is that of the whole machine, which includes sandboxes and servers, so run nothing else meanwhile.
+
+A part runs alone as ``bench nbgrader/PART``: ``marks`` compares the marks of six submissions, ``quickstart`` adds the
+class, ``plain``, ``pandas``, ``redis`` and ``computing`` are the notebooks, and ``growth`` varies their length.
 """
 
 from __future__ import annotations
 
+import functools
 import json
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-import nbformat
+import psutil
 
 from labsupport.errors import LabBug, LearnerError
+from tests.bench import ordinary_notebooks
+from tests.bench.ordinary_notebooks import HOMEWORK, Homework
 from tests.bench.peer_graders import autograde, run_peer
 from tests.given import ROOT
 
@@ -32,10 +38,9 @@ NEW_NAMES = {"problem1.ipynb": "50_problem1.ipynb", "problem2.ipynb": "51_proble
 LEARNERS = 100
 QUICK_LEARNERS = 12
 SPEEDUP = 10
-SLOW_QUESTIONS = 10
-SLOW_LEARNERS = 12
-SLOW_CELL = "import time\n\ntime.sleep(2)"
-SLOW_NAME = "60_slow.ipynb"
+CLASS_SIZES = (QUICK_LEARNERS, 60)
+GROWTH_QUESTIONS = (10, 100)
+PARTS = ("marks", "quickstart", *HOMEWORK, "growth")
 
 
 class Work(NamedTuple):
@@ -65,18 +70,21 @@ KINDS = {
 class Graded(NamedTuple):
     marks: dict[str, float]
     elapsed_s: float
+    processor_s: float
 
 
 def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
     """Yield both graders' marks for each kind of submission, and then their rates for a class."""
-    if part not in ("", "marks", "slow"):
-        do = "run nbgrader, nbgrader/marks or nbgrader/slow"
-        raise LearnerError(f"The benchmark nbgrader has no part {part}.", do=do)
-    if part != "slow":
+    if part and part not in PARTS:
+        raise LearnerError(f"The benchmark nbgrader has no part {part}.", do=f"choose one of {', '.join(PARTS)}")
+    if part in ("", "marks", "quickstart"):
         yield from _quickstart_rows(quick, part)
-    if part == "slow" or not (part or quick):
-        yield from _slow_rows(tags=[])
-        yield from _slow_rows(tags=["skip-execution"])
+    everything = not (part or quick)
+    for name in HOMEWORK:
+        if everything or part == name:
+            yield from _homework_rows(name, CLASS_SIZES[:1] if quick else CLASS_SIZES)
+    if everything or part == "growth":
+        yield from _growth_rows()
 
 
 def _quickstart_rows(quick: bool, part: str) -> Iterator[dict]:
@@ -89,7 +97,7 @@ def _quickstart_rows(quick: bool, part: str) -> Iterator[dict]:
             marks = ours.marks.get(learner, float("nan")), theirs.marks[learner]
             points = KINDS[kind].points
             yield _row(kind, *marks, "points", f"both give {points:g}", marks == (points, points))
-        if part:
+        if part == "marks":
             return
         size = QUICK_LEARNERS if quick else LEARNERS
         ours, theirs = _grade(folder, _class_of(range(len(KINDS), len(KINDS) + size)))
@@ -101,55 +109,67 @@ def _quickstart_rows(quick: bool, part: str) -> Iterator[dict]:
         yield _row(f"a class of {size}, two notebooks each", *rates, "learners/min", *goal)
 
 
-def _slow_rows(tags: list[str]) -> Iterator[dict]:
-    """Yield the times for the notebook with a slow cell. Every third learner has one wrong answer."""
-    label = f"a slow cell{', tagged' if tags else ''}"
-    with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as name:
-        folder = Path(name)
-        ours = folder / "ours"
-        theirs = folder / "theirs"
-        for source in (ours / "solutions", theirs / "source" / ASSIGNMENT):
-            source.mkdir(parents=True)
-            nbformat.write(_slow_notebook(tags), source / SLOW_NAME)
-        (theirs / "nbgrader_config.py").write_text("c = get_config()\nc.CourseDirectory.course_id = 'c'\n")
-        run_peer(theirs, "nbgrader", "generate_assignment", ASSIGNMENT, "--create")
-        started = time.monotonic()
-        _labsupport("release", "--extra", ours)
-        yield {"case": f"{label}: release", "value": time.monotonic() - started, "unit": "s"}
-
-        deserved = {}
-        for number in range(SLOW_LEARNERS):
-            learner = f"learner{number:03}"
-            wrong = None if number % 3 else number % SLOW_QUESTIONS
-            deserved[learner] = SLOW_QUESTIONS - (wrong is not None)
-            _answer_slow(ours / "lessons", folder / "submitted" / learner, learner, wrong)
-            _answer_slow(theirs / "release" / ASSIGNMENT, theirs / "submitted" / learner / ASSIGNMENT, learner, wrong)
-        our, their = _timed(folder, status=0)
-    are_right = our.marks == their.marks == deserved
-    case = f"{label}: grading {SLOW_LEARNERS} learners"
-    yield _row(case, our.elapsed_s, their.elapsed_s, "s", "both give the deserved marks", are_right)
+def _homework_rows(name: str, sizes: Sequence[int]) -> Iterator[dict]:
+    """Yield both graders' times for one notebook, for each size of class."""
+    homework = HOMEWORK[name]
+    python = ordinary_notebooks.python_with_pandas()
+    for size in sizes:
+        with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as temporary:
+            folder = Path(temporary)
+            _release_homework(homework, folder, python)
+            deserved = {}
+            for number in range(size):
+                learner = f"learner{number:03}"
+                wrong = None if number % 3 else number % homework.questions
+                deserved[learner] = homework.questions - (wrong is not None)
+                for released, submitted in (
+                    (folder / "ours/lessons", folder / "submitted" / learner),
+                    (folder / "theirs/release" / ASSIGNMENT, folder / "theirs/submitted" / learner / ASSIGNMENT),
+                ):
+                    ordinary_notebooks.save_answered(homework, released, submitted, learner, wrong)
+            ours, theirs = _timed(folder, status=0, python=python)
+        case = f"{name}, {size} learners"
+        goal = f"the deserved marks, and {homework.speedup:g} times as fast"
+        holds = ours.marks == theirs.marks == deserved and homework.speedup * ours.elapsed_s <= theirs.elapsed_s
+        yield _row(f"{case}: by the clock", ours.elapsed_s, theirs.elapsed_s, "s", goal, holds)
+        yield _row(f"{case}: processor time", ours.processor_s, theirs.processor_s, "s", None, None)
 
 
-def _slow_notebook(tags: list[str]) -> nbformat.NotebookNode:
-    def cell(source: str, **fields: object) -> nbformat.NotebookNode:
-        defaults = {"schema_version": 3, "grade": False, "solution": False, "locked": False}
-        return nbformat.v4.new_code_cell(source, metadata={"nbgrader": defaults | fields})
+def _release_homework(homework: Homework, folder: Path, python: Path) -> None:
+    """Release a notebook in two courses, `theirs` and `ours`. nbgrader's kernel becomes `python`."""
+    theirs = folder / "theirs"
+    ordinary_notebooks.save_solved(homework, theirs / "source" / ASSIGNMENT)
+    (theirs / "nbgrader_config.py").write_text("c = get_config()\nc.CourseDirectory.course_id = 'c'\n")
+    kernel = {"argv": [str(python), "-m", "ipykernel_launcher", "-f", "{connection_file}"], "language": "python"}
+    (theirs / "kernels/python3").mkdir(parents=True)
+    (theirs / "kernels/python3/kernel.json").write_text(json.dumps(kernel | {"display_name": "Python 3"}))
+    run_peer(theirs, "nbgrader", "generate_assignment", ASSIGNMENT, "--create")
+    ordinary_notebooks.save_solved(homework, folder / "ours/solutions")
+    _labsupport("release", "--extra", folder / "ours", python=python)
 
-    cells = [nbformat.v4.new_code_cell(SLOW_CELL, metadata={"tags": tags})]
-    for n in range(SLOW_QUESTIONS):
-        solution = f"def plus_{n}(x):\n    ### BEGIN SOLUTION\n    return x + {n}\n    ### END SOLUTION"
-        cells.append(cell(solution, grade_id=f"answer-{n}", solution=True))
-        cells.append(cell(f"assert plus_{n}(5) == {5 + n}", grade_id=f"test-{n}", grade=True, points=1))
-    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
-    return nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel})
 
-
-def _answer_slow(released: Path, folder: Path, learner: str, wrong: int | None) -> None:
-    notebook = nbformat.read(released / SLOW_NAME, 4)
-    for n, cell in enumerate(cell for cell in notebook.cells if cell.source.startswith("def plus_")):
-        cell.source = f"def plus_{n}({learner}):\n    return {learner} + {n + (n == wrong)}"
-    folder.mkdir(parents=True)
-    nbformat.write(notebook, folder / SLOW_NAME)
+def _growth_rows() -> Iterator[dict]:
+    """Yield labsupport's times for a class with right answers to few questions, and to many."""
+    times = []
+    for questions in GROWTH_QUESTIONS:
+        homework = HOMEWORK["plain"]._replace(questions=questions)
+        with tempfile.TemporaryDirectory(prefix="bench-nbgrader-") as temporary:
+            folder = Path(temporary)
+            ordinary_notebooks.save_solved(homework, folder / "ours/solutions")
+            _labsupport("release", "--extra", folder / "ours")
+            for learner in _class_of(range(QUICK_LEARNERS)):
+                submitted = folder / "submitted" / learner
+                ordinary_notebooks.save_answered(homework, folder / "ours/lessons", submitted, learner, wrong=None)
+            graded = _measured(functools.partial(_our_marks, folder, 0, Path(sys.executable)))
+        times.append(graded.elapsed_s)
+        is_linear = times[-1] / times[0] <= questions / GROWTH_QUESTIONS[0]
+        yield {
+            "case": f"{questions} questions, {QUICK_LEARNERS} learners",
+            "value": graded.elapsed_s,
+            "unit": "s",
+            "goal": "full marks, in at most linear time",
+            "holds": is_linear and list(graded.marks.values()) == [questions] * QUICK_LEARNERS,
+        }
 
 
 def _row(case: str, ours: float, theirs: float, unit: str, goal: str | None, holds: bool | None) -> dict:
@@ -188,15 +208,27 @@ def _grade(folder: Path, learners: dict[str, str]) -> tuple[Graded, Graded]:
     return _timed(folder, status=1)
 
 
-def _timed(folder: Path, status: int) -> tuple[Graded, Graded]:
+def _timed(folder: Path, status: int, python: Path = Path(sys.executable)) -> tuple[Graded, Graded]:
     """Grade the submitted files with labsupport, which exits with `status`, and then with nbgrader."""
-    options = ("--out", folder / "results", "--extra", folder / "ours", "--json")
+    ours = _measured(functools.partial(_our_marks, folder, status, python))
+    return ours, _measured(functools.partial(autograde, folder / "theirs", ASSIGNMENT))
+
+
+def _our_marks(folder: Path, status: int, python: Path) -> dict[str, float]:
+    options = ("--out", folder / "results", "--extra", folder / "ours", "--json", "--allow-unsandboxed")
+    return _marks_in(_labsupport("grade", folder / "submitted", *options, status=status, python=python))
+
+
+def _measured(grade: Callable[[], dict[str, float]]) -> Graded:
     started = time.monotonic()
-    report = _labsupport("grade", folder / "submitted", *options, "--allow-unsandboxed", status=status)
-    between = time.monotonic()
-    their_marks = autograde(folder / "theirs", ASSIGNMENT)
-    ended = time.monotonic()
-    return Graded(_marks_in(report), between - started), Graded(their_marks, ended - between)
+    used_s = _processor_s()
+    marks = grade()
+    return Graded(marks, time.monotonic() - started, _processor_s() - used_s)
+
+
+def _processor_s() -> float:
+    times = psutil.cpu_times()
+    return times.user + times.nice + times.system
 
 
 def _submit(released: Path, folder: Path, learner: str, work: Work) -> None:
@@ -220,8 +252,8 @@ def _marks_in(report: str) -> dict[str, float]:
     return {one["learner"]: sum(paper["points"] for paper in one["lessons"]) for one in json.loads(report)["learners"]}
 
 
-def _labsupport(*words: str | Path, status: int = 0) -> str:
-    done = subprocess.run([sys.executable, "-m", "labsupport", *words], cwd=ROOT, capture_output=True, text=True)
+def _labsupport(*words: str | Path, status: int = 0, python: Path = Path(sys.executable)) -> str:
+    done = subprocess.run([python, "-m", "labsupport", *words], cwd=ROOT, capture_output=True, text=True)
     if done.returncode != status or not done.stdout:
         raise LabBug(f"labsupport {words[0]} failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
