@@ -31,7 +31,7 @@ from labsupport.grading.reports.upload import named, some
 from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons.catalogue import is_stop
-from labsupport.node.verdict import Outcome
+from labsupport.node.verdict import Cause, Outcome
 from labsupport.questions.question import BY_HAND
 
 NOTHING_SUBMITTED = "nothing was submitted"
@@ -467,6 +467,9 @@ class Gradebook:
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
             if answer.has_other_tests:
                 mark = dataclasses.replace(mark, has_other_tests=True)
+            if part.rules.show_hidden_tests and verdict.cause is Cause.HIDDEN_TEST:
+                judgment = self.verdicts.stored(one, exercise.id)
+                mark = dataclasses.replace(mark, hidden_failure=judgment.hidden_failure if judgment else None)
             if written := one.written_answer(exercise):
                 mark = dataclasses.replace(mark, written=written)
             if isinstance(one, Carried):

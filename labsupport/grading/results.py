@@ -67,6 +67,7 @@ class Mark:
         carried: The points that it earned in the results of an earlier release, which kept no test cases.
         has_other_tests: Whether the learner's notebook has other tests for this question than the instructor's.
         written: The answer to a written question, even a blank one. Its `digest` says whether two are the same.
+        hidden_failure: The failed hidden test with its values, but only if term.toml lets learners see it.
     """
 
     exercise: Exercise
@@ -80,6 +81,7 @@ class Mark:
     carried: float = 0.0
     has_other_tests: bool = False
     written: WrittenAnswer | None = None
+    hidden_failure: Verdict | None = None
 
     @property
     def is_by_hand(self) -> bool:

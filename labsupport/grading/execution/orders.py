@@ -77,7 +77,7 @@ class Judgment:
         worker: The name of the remote worker that judged the reference solution, or an empty string.
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
         further: The failure that a learner sees, if it is in a later stage than `verdict`.
-        hidden_failure: The failed hidden test with its values. Only the review shows it, so no `Mark` holds it.
+        hidden_failure: The failed hidden test with its values. Learners see it only with `Rules.show_hidden_tests`.
         is_spoiled: Whether a question failed only because of what the learner's other answers left behind.
     """
 

@@ -294,6 +294,7 @@ TERM_KEYS: dict[str, Converter] = {
 SHARED_KEYS: dict[str, Converter] = {
     "partial": _switch,
     "seed_failures": _one_of("review", "pass", "fail"),
+    "show_hidden_tests": _switch,
     "lms_deducts": _switch,
     "keep_due": _switch,
     "lms_time_zone": TERM_KEYS["time_zone"],

@@ -50,6 +50,7 @@ class Rules:
     seed_failures: str = "review"
     keep_due: bool = False
     lms_time_zone: datetime.tzinfo | None = None
+    show_hidden_tests: bool = False
 
     @property
     def has_penalty(self) -> bool:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import dataclasses
 import functools
 import hashlib
 import itertools
@@ -30,7 +31,7 @@ from labsupport.grading.reports import summary, tables
 from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Learner, Mark, Paper, Results, file_names
 from labsupport.grading.verdicts import seed_of
-from labsupport.node.verdict import Outcome
+from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard, prose
 
 FOLDER = "learners"
@@ -74,10 +75,35 @@ def learner_fragment(learner: Learner, seed: int) -> str:
 
 def learner_text(learner: Learner) -> str:
     """Return one learner's results as plain text."""
-    parts = [f"{learner.name}: {learner.points:g} of {learner.of} points"]
+    parts = [f"{learner.name}: {_total(learner)}"]
     for paper in learner.papers:
-        parts += [*paper.comments, *(_card(mark).text() for mark in paper.marks)]
+        parts += [*paper.comments, *map(_text, paper.marks)]
     return "\n\n".join(parts)
+
+
+def _text(mark: Mark) -> str:
+    if mark.is_by_hand:  # Its verdict only says that it needs the instructor.
+        return f"{mark.exercise.id} {mark.exercise.title}: {_score(mark)}"
+    return _card(mark).text()
+
+
+def _score(mark: Mark) -> str:
+    """Return an exercise's points in words."""
+    if mark.is_excused:
+        return "does not count"
+    if mark.is_unmarked:
+        return f"not marked yet, out of {mark.exercise.points} points"
+    return f"{_points(mark.points)} of {mark.exercise.points} points"
+
+
+def _total(result: Learner | Paper) -> str:
+    """Return the points of a learner or of one assignment in words."""
+    papers = result.papers if isinstance(result, Learner) else [result]
+    counted = [paper for paper in papers if not paper.excused]
+    if papers and not counted:
+        return "excused"
+    so_far = " so far" if any(paper.unmarked for paper in counted) else ""
+    return f"{_points(result.points)} of {result.of} points{so_far}"
 
 
 def class_page(results: Results, names: Sequence[str], folder: Path) -> str:
@@ -157,12 +183,23 @@ def _card(mark: Mark) -> VerdictCard:
     if not mark.verdict.stages:  # The mark may be older than the exercise's stages.
         done = mark.exercise._staircase.first_open(mark.verdict.situations) - 1
     return VerdictCard(
-        records.unpacked(mark.verdict),
+        _for_learner(mark),
         title=mark.exercise.title,
         misconception=mark.exercise.misconceptions.get(mark.verdict.misconception, ""),
         ladder=mark.exercise._ladder(done) if needs_hints else None,
         was_only_testing=mark.exercise._was_only_testing(mark.verdict),
     )
+
+
+def _for_learner(mark: Mark) -> Verdict:
+    """Return a mark's verdict, with the failed hidden test if the instructor shows it."""
+    verdict = records.unpacked(mark.verdict)
+    hidden = mark.hidden_failure
+    if hidden is None or hidden.summary in verdict.summary:  # A test cell that computes a score has no failed line.
+        return verdict
+    # The output of that run is left out, because it may come from the hidden tests of other questions.
+    summary = f"the visible tests pass, but not the hidden ones: {hidden.summary}"
+    return dataclasses.replace(verdict, summary=summary, evidence=hidden.evidence)
 
 
 def _has_replay(learner: Learner) -> bool:
@@ -225,8 +262,10 @@ def environment() -> jinja2.Environment:
         has_replay=_has_replay,
         points=_points,
         prose=_prose_markup,
+        score=_score,
         seed_of=seed_of,
         stage_points=_stage_points,
+        total=_total,
         written=_written_markup,
     )
     templates.globals["style"] = Markup(Path(__file__).with_suffix(".css").read_text("utf-8"))

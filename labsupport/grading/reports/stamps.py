@@ -75,7 +75,7 @@ class Stamps:
                 [(file.reply, file.name) for file in paper.files],
                 [None if change is NO_CHANGE else change for change in paper.changes],
                 [(one.points, one.problems, one.review, one.is_waived) for one in paper.marks],
-                [one.written and one.written.digest for one in paper.marks],
+                [(one.written and one.written.digest, one.hidden_failure) for one in paper.marks],
                 [
                     (one.verdict.outcome.value, one.verdict.cause, one.verdict.trace, one.verdict.stages)
                     for one in paper.marks
