@@ -13,6 +13,7 @@ from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.assembly.written_cells import AddedCell
 from labsupport.grading.reports import prose
 
+DIRECTLY = "directly"
 MAX_START = 120
 MAX_COMPARED_WORDS = 4000  # Comparing longer cells word by word could take seconds.
 WORD = re.compile(r"\s+|\w+|.")
@@ -33,16 +34,20 @@ class Entry(NamedTuple):
 
 
 def entries(answer: WrittenAnswer) -> Iterator[Entry]:
-    """Yield the added cells. Code is folded unless it touches the answer, and so is a part of another answer."""
+    """Yield the added cells, in the order of the notebook."""
     for added in answer.added:
         cell = added.cell
         place = _place(added, answer)
         kind = "code" if cell.kind == "code" else "text"
-        label = f"{'New' if added.original is None else 'Edited'} {kind}, {place}"
+        details = [f"{'New' if added.original is None else 'Edited'} {kind}", place]
+        if cell.pictures:
+            details.append("with a picture" if len(cell.pictures) == 1 else "with pictures")
         if added.answer_to:
-            label += ", also shown with another answer"
-        is_open = place.startswith("directly") or not (kind == "code" or added.answer_to)
-        yield Entry(label, " ".join(cell.text.split())[:MAX_START], _contents(added), is_open)
+            details.append("also shown with another answer")
+        # Every answer repeats these cells, so the bulky ones would fill the page. Beside a blank, any text may be it.
+        is_bulky = kind == "code" or (bool(answer.text) and bool(cell.pictures or added.answer_to))
+        is_open = place.startswith(DIRECTLY) or not is_bulky
+        yield Entry(", ".join(details), " ".join(cell.text.split())[:MAX_START], _contents(added), is_open)
 
 
 def _place(added: AddedCell, answer: WrittenAnswer) -> str:
@@ -53,8 +58,8 @@ def _place(added: AddedCell, answer: WrittenAnswer) -> str:
     elif added.position > answer.last_position:
         distance, side = added.position - answer.last_position, "below"
     else:
-        return "directly between the answer's cells"
-    return f"directly {side}" if distance == 1 else f"{distance} cells {side}"
+        return f"{DIRECTLY} between the answer's cells"
+    return f"{DIRECTLY} {side}" if distance == 1 else f"{distance} cells {side}"
 
 
 def _contents(added: AddedCell) -> Markup:

@@ -1,0 +1,110 @@
+"""Every word that a learner types is shown beside each written answer, and nothing else is. All are model-written."""
+
+import json
+import random
+
+import pytest
+from markupsafe import Markup
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_raw_cell
+
+from labsupport.checks.exercise import Lesson
+from labsupport.grading.assembly import added_cells, notebooks, written
+from labsupport.grading.assembly.assemble import Pristine
+from labsupport.grading.assembly.written_cells import Shrinker
+from labsupport.grading.reports import pages
+from labsupport.lessons import catalogue
+from labsupport.publish.conversion import TEXT_STUB, WRITTEN_ANSWER
+from tests.grading.review.test_prose import pasted, picture
+from tests.questions.authoring import NAME, labsupport, save, solution, text
+
+QUESTIONS = ("why", "when", "how")
+
+
+def placeholder(name):
+    return new_markdown_cell(TEXT_STUB, metadata={"tags": [WRITTEN_ANSWER]}) | {"id": name}
+
+
+GIVEN = [
+    new_markdown_cell("# Quiz\nWhy?") | {"id": "title"},
+    placeholder("why"),
+    placeholder("when"),
+    new_code_cell("nodes = 5") | {"id": "given"},
+    new_markdown_cell("How?") | {"id": "question"},
+    placeholder("how"),
+]
+
+
+def parsed(cells):
+    return notebooks.parse(json.dumps({"nbformat": 4, "cells": cells}).encode())
+
+
+def answers(cells):
+    given = parsed(GIVEN)
+    pristine = Pristine(Lesson("Quiz", "60_quiz", ()), tuple(given.cells), {}, {}, given.prose)
+    found, added = written.read_written(pristine, parsed(cells), (), Shrinker())
+    return {one.cell: one.with_added(added) for one in found}
+
+
+def shown(answer):
+    return Markup(pages.environment().filters["written"](answer)).striptags()
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_each_typed_word_is_beside_every_answer_unless_it_is_in_another_questions_cell(seed):
+    generator = random.Random(seed)
+    cells = [dict(cell) for cell in GIVEN]
+    owners = {}
+    for word in (f"word{number}x" for number in range(generator.randint(1, 5))):
+        if generator.random() < 0.5:
+            cell = generator.choice([new_code_cell, new_markdown_cell, new_raw_cell])(word)
+            cells.insert(generator.randint(0, len(cells)), cell)
+        else:
+            cell = generator.choice(cells)
+            cell["source"] += f" {word}"
+        owners[word] = cell["id"] if cell["id"] in QUESTIONS else None
+    if generator.random() < 0.3:
+        generator.shuffle(cells)
+    has_ids = generator.random() < 0.8
+    for name, answer in answers([cell if has_ids else cell | {"id": ""} for cell in cells]).items():
+        expected = {word for word, owner in owners.items() if owner in (None, name) or not has_ids}
+        assert {word for word in owners if word in shown(answer)} == expected
+
+
+def test_two_answers_are_the_same_only_with_the_same_added_cells():
+    def digest(*above, below=()):
+        return answers([*GIVEN[:-1], *above, GIVEN[-1] | {"source": "See my other cell."}, *below])["how"].digest
+
+    long = "x" * written.MAX_LENGTH
+    cells = [new_code_cell("1"), new_code_cell("2"), new_raw_cell("1"), new_code_cell(f"{long}1")]
+    cells += [new_code_cell(f"{long}2"), pasted(picture("red")), pasted(picture("blue"))]
+    digests = [digest(), digest(below=cells[:1]), *map(digest, cells)]
+    assert len(set(digests)) == len(digests)
+    assert digest(new_code_cell(""), new_code_cell("1\n")) == digest(new_code_cell("1"))
+    other_answer = [GIVEN[0], GIVEN[1] | {"source": "Mine"}, *GIVEN[2:]]
+    assert answers(other_answer)["how"].digest == answers(GIVEN)["how"].digest
+
+
+@pytest.mark.parametrize(("count", "length"), [(5000, 10), (30, 30_000)])
+def test_a_flood_of_cells_is_cut_with_a_notice(count, length):
+    answer = answers([*GIVEN, *(new_code_cell(f"{number:x<{length}}") for number in range(count))])["why"]
+    assert len(answer.added) <= written.MAX_ADDED_CELLS + 1 and answer.added[-1].cell.text == written.CUT.strip()
+    assert sum(len(one.cell.text) for one in answer.added) < 2 * written.MAX_ADDED_LENGTH
+
+
+@pytest.mark.parametrize("selection", [["--lessons", "60,03,09"], ["--term", "docs/terms/10-weeks.toml"]])
+def test_what_an_edition_changes_is_no_edit(tmp_path, selection):
+    course = tmp_path / "ours"
+    link = "Recall [lesson 04](04_nats.ipynb).\n\nNext: [05 · Kafka](05_kafka.ipynb)."
+    save(course / "solutions" / NAME, [text(f"Why?\n{solution('Ours')}", "points-2"), text(link)])
+    labsupport("release", "--extra", course)
+    labsupport("release", "--extra", course, "--for-learners", tmp_path / "edition", *selection)
+    compared = 0
+    for path in (tmp_path / "edition" / "lessons").rglob("*.ipynb"):
+        name = path.relative_to(tmp_path / "edition")
+        original = course / name if path.name == NAME else catalogue.SOLUTIONS.parent / name
+        given = notebooks.parse(original.read_bytes())
+        pristine = Pristine(Lesson("", "", ()), tuple(given.cells), {}, {}, given.prose)
+        submitted = notebooks.parse(path.read_bytes()).in_order
+        assert list(added_cells.added_or_edited(pristine, submitted, ())) == [], name
+        compared += given.in_order != submitted
+    assert compared > 2
