@@ -16,7 +16,7 @@ from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Defect
-from labsupport.grading.assembly.written import WrittenAnswer
+from labsupport.grading.assembly.written import BLANK, WrittenAnswer
 from labsupport.grading.execution.orders import Order, Runner
 from labsupport.grading.intake import advice, backed_up, linking, submissions
 from labsupport.grading.intake.contents import FileContents, FileRequest, Refusal
@@ -71,6 +71,12 @@ class Notebook:
     def begun(self) -> int:
         """The number of exercises that have an answer."""
         return sum(one.has_work for one in self.exercises)
+
+    @property
+    def has_added_cells(self) -> bool:
+        """Whether a written question with points is blank, but the learner's other cells may answer it."""
+        is_blank = any(one.missing == BLANK for one in self.exercises)
+        return is_blank and any(one.added for one in self.written_answers)
 
     def written_answer(self, exercise: Exercise) -> WrittenAnswer | None:
         """Return the answer to an exercise if that is a written question, and otherwise None."""
@@ -303,7 +309,7 @@ def candidates(
         for lesson in sorted(graded):
             distinct: dict[str, Notebook] = {}
             for one in sorted(lessons[lesson], key=_precedence):
-                if one.begun or not distinct:
+                if one.begun or one.has_added_cells or not distinct:
                     distinct.setdefault(one.digest, one)
             not_graded = max(0, len(distinct) - MAX_VERSIONS)
             versions = list(distinct.values())[:MAX_VERSIONS]

@@ -163,6 +163,27 @@ def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
     assert MINE in (out / "learners" / "ada.html").read_text("utf-8")
 
 
+def test_a_second_copy_with_only_an_added_cell_is_read_but_reopens_no_exported_mark(course, tmp_path):
+    out = tmp_path / "out"
+    submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
+    folder = tmp_path / "class" / "ada"
+    (folder / NAME).rename(folder / "mine.ipynb")
+    submit(tmp_path, course, {"ada": [], "ben": []})
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ALL, "ben": []}
+    # This makes the ledger of a release that has read only the untouched copy, and exported its 0.
+    ledger = json.loads((out / "record/ledger.json").read_text())
+    del ledger["misplaced"], ledger["overlooked"]
+    ledger["rows"]["ada"]["60"] = ledger["rows"]["ben"]["60"]
+    (out / "record/ledger.json").write_text(json.dumps(ledger))
+    for _ in range(2):
+        printed = labsupport("grade", "--out", out)
+        assert "No mark has changed." in printed
+    assert "ada" in labsupport("grade", "--out", out, "--regrade", status=1)
+    # Such a copy is new work if it arrives after the export.
+    shutil.copy(folder / "mine.ipynb", tmp_path / "class" / "ben")
+    assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ALL, "ben": ALL}
+
+
 def test_the_review_shows_the_cell_of_a_resubmission_that_does_not_count_yet(course, tmp_path):
     submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY)]})
     grade(tmp_path, course)

@@ -155,6 +155,7 @@ class Ledger:
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
         misplaced: The submission's ID and the exercise of each answer that `term.misplaced` has sent to the queue.
+        overlooked: The IDs of the submissions that it leaves out. It is None in the ledger of an earlier release.
         canvas: The rows that went to Canvas.
     """
 
@@ -174,6 +175,7 @@ class Ledger:
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
     has_deliveries: bool = False
     misplaced: tuple[str, ...] = ()
+    overlooked: tuple[str, ...] | None = None
     canvas: Imports = dataclasses.field(default_factory=Imports)
 
     @classmethod

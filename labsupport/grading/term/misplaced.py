@@ -19,7 +19,7 @@ from labsupport.questions.question import BY_HAND
 
 KEPT = (
     "These learners left {exercise} blank, but added or edited other cells: {learners}. Their marks were already "
-    "exported, and were kept. The review shows those cells; to send the answers to the queue, add --regrade."
+    "exported, and were kept. To send those answers to the queue, add --regrade."
 )
 
 
@@ -31,6 +31,7 @@ def queued(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> Filed:
     """
     keys = set(ledger.misplaced)
     blanks = []
+    kept = _leave_out_overlooked(filed, ledger, regraded)
     for assignment, folders in filed.folders:
         for owner, folder in folders.items():
             row = ledger.rows.get(owner.name, {}).get(assignment.name, Row())
@@ -41,16 +42,42 @@ def queued(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> Filed:
                     if exercise in regraded or not (row.exported and one.hand_in.work in row.work):
                         keys.add(key)
     # The members of a group share a file, so all keys must be known before any is used.
-    kept = collections.defaultdict(set)
     for owner, folder, index, exercise, key in blanks:
         one = folder.submissions[index]
         if key in keys and isinstance(one, Notebook):
             folder.submissions[index] = _left_to_instructor(one, exercise)
         else:
-            kept[exercise].add(owner.name)
+            kept.setdefault(exercise, set()).add(owner.name)
     ledger.misplaced = tuple(sorted(keys))
     warnings = [KEPT.format(exercise=key, learners="; ".join(sorted(own))) for key, own in kept.items()]
     return dataclasses.replace(filed, warnings=[*filed.warnings, *warnings])
+
+
+def _leave_out_overlooked(filed: Filed, ledger: Ledger, regraded: Collection[str]) -> dict[str, set[str]]:
+    """Remove the copies that an earlier release did not grade, because they have added cells but no answer.
+
+    Grading one now would reopen an exported mark. Return the names of the copies' owners, by blank question.
+    """
+    kept = collections.defaultdict(set)
+    overlooked = set()
+    for assignment, folders in filed.folders:
+        for owner, folder in folders.items():
+            row = ledger.rows.get(owner.name, {}).get(assignment.name, Row())
+            notebooks = [one for one in folder.submissions if isinstance(one, Notebook)]
+            exported = {one.hand_in.source for one in notebooks if row.exported and one.hand_in.work in row.work}
+            for one in notebooks:
+                if ledger.overlooked is None:
+                    is_overlooked = one.hand_in.source in exported and one.hand_in.work not in row.work
+                else:
+                    is_overlooked = one.hand_in.id in ledger.overlooked
+                exercises = _blank_beside_added_cells(assignment, one) if is_overlooked and not one.begun else []
+                if exercises and not any(exercise in regraded for exercise in exercises):
+                    folder.submissions.remove(one)
+                    overlooked.add(one.hand_in.id)
+                    for exercise in exercises:
+                        kept[exercise].add(owner.name)
+    ledger.overlooked = tuple(sorted(overlooked))
+    return kept
 
 
 def _blank_beside_added_cells(assignment: Assignment, one: Notebook) -> list[str]:
