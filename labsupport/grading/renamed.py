@@ -14,6 +14,7 @@ from typing import NamedTuple
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Lesson
 from labsupport.grading.assembly import notebooks
+from labsupport.grading.assembly.added_cells import added_or_edited
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.attempts import Attempt
 from labsupport.grading.assembly.written import written_answers
@@ -109,7 +110,6 @@ def _answers(pristine: Pristine, path: Path) -> set[tuple[str, ...]] | None:
             for attempt in (Attempt(answer.parts, answer.files, answer.code), *answer.alternatives):
                 found.add((answer.exercise, *(part.source for part in attempt.parts), *attempt.files.values()))
     found |= {(one.cell, one.text) for one in written_answers(pristine.prose, document.prose) if one.text}
-    if any(map(is_written, pristine.lesson.exercises)):  # Any cell that the learner adds can be part of such an answer.
-        given = {cell.id for cell in (*pristine.cells, *pristine.prose)}
-        found |= {(cell.source,) for cell in document.in_order if cell.id not in given and cell.source.strip()}
+    if any(map(is_written, pristine.lesson.exercises)):  # Any added or edited cell can be part of such an answer.
+        found |= {(cell.source,) for cell, _ in added_or_edited(pristine, document.in_order, code=())}
     return found

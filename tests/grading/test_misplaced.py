@@ -8,7 +8,7 @@ import nbformat
 import pytest
 from markupsafe import Markup
 
-from tests.grading.review.serving import Review, fields, request, served
+from tests.grading.review.serving import fields, request, served
 from tests.grading.review.test_prose import pasted, picture
 from tests.questions.authoring import (
     MAJORITY,
@@ -199,10 +199,10 @@ def test_the_learners_page_shows_the_answer_as_the_review_does(course, tmp_path)
     edits = [edit("why", f"**Load** {active}"), edit("question", f"{WHY} {active}"), insert(drawing, "why")]
     submit(tmp_path, course, {"ada": [*edits, insert(code(active), "60-1")], "ben": [edit("why", MINE)]})
     grade(tmp_path, course, status=1)
-    review = Review(tmp_path / "out", modules=())
     page = (tmp_path / "out" / "learners" / "ada.html").read_text("utf-8")
     answer = re.search(r'<div class="written-answer">.*?\n</div>', page, re.DOTALL)[0]
-    assert answer in review.page("answer", learner="ada", assignment="60", exercise="60.2")
+    with served(tmp_path / "out") as (url, _):
+        assert answer in request(f"{url}answer?learner=ada&assignment=60&exercise=60.2")[1]
     assert "<strong>Load</strong>" in answer and "<ins> &lt;script&gt;" in answer
     assert set(re.findall(r"<(?:script|a |img src=.[^;]*)", answer)) == {'<img src="data:image/webp'}
     assert "default-src 'none'" in page and "img-src data:" in page
@@ -211,16 +211,17 @@ def test_the_learners_page_shows_the_answer_as_the_review_does(course, tmp_path)
 def test_the_learners_page_gives_no_zero_for_an_unmarked_answer_or_an_excuse(course, tmp_path):
     submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY), edit("why", MINE)]})
     grade(tmp_path, course, status=1)
-    review = Review(tmp_path / "out", modules=())
+    with served(tmp_path / "out") as (url, _):
 
-    def headings():
-        return re.findall(r"<h[123]>(.*)</h", review.page("feedback", learner="ada", assignment="60"))
+        def headings(typed=None):
+            if typed:
+                form = fields(request(f"{url}mark?learner=ada&assignment=60")[1])
+                assert request(f"{url}mark", form | typed)[0] == 200
+            return set(re.findall(r"<h[123]>(.*)</h", request(f"{url}feedback?learner=ada&assignment=60")[1]))
 
-    assert {"ada: 1 of 7 points so far", "60.2: not marked yet, out of 2 points"} <= {*headings()}
-    review.decide("ada", {"excused": "on"}, "60")
-    assert {"ada: excused", "60.2: does not count"} <= {*headings()}
-    review.decide("ada", {"excused": "", "mark-60.2": "0"}, "60")
-    assert {"ada: 1 of 7 points", "60.2: 0 of 2 points"} <= {*headings()}
+        assert {"ada: 1 of 7 points so far", "60.2: not marked yet, out of 2 points"} <= headings()
+        assert {"ada: excused", "60.2: does not count"} <= headings({"excused": "on"})
+        assert {"ada: 1 of 7 points", "60.2: 0 of 2 points"} <= headings({"excused": "", "mark-60.2": "0"})
 
 
 def test_pack_promises_no_mark_for_a_blank_cell(course, tmp_path):
