@@ -33,7 +33,7 @@ CLICK = {"method": "custom", "content": {"event": "click"}}
 PLAYS = {
     "T.1": ("worker-1", ("Add a worker", CLICK, "worker-2")),
     "T.2": ("server", ("Delay each way (s)", {"method": "update", "state": {"value": 2}}, "DEADLINE_EXCEEDED")),
-    "T.3": ("manager", ("Publish", CLICK, "printed #2")),
+    "T.3": ("manager", ("Publish", CLICK, "ordered #2")),
     "T.4": ("redis-0", None),
     "T.5": ("ann", None),
     "T.6": ("printer", ("Acknowledge", {"method": "update", "state": {"index": 1}}, "not yet acknowledged")),
