@@ -12,7 +12,8 @@
 6. Isolate. A worker runs the same check as the notebook, with the child processes in a `sandbox`. They are forked from
    a *zygote*, a process that has everything imported.
 7. Mark. `verdicts` and `gradebook` compute the marks from the verdicts, the instructor's decisions and the policy. One
-   learner's marks for one assignment are a *paper*.
+   learner's marks for one assignment are a *paper*. `versions` and `resubmissions` relate the decisions to resubmitted
+   work.
 8. Compare. `term.ledger` remembers the marks of earlier runs, explains each change, and holds back those that need the
    instructor's consent. With `term.deliveries` and `reports.imports`, it knows what the LMS already has.
 9. Report. `reports` writes the tables, the pages and the LMS exports.

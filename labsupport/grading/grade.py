@@ -159,7 +159,9 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
             found, out, term.for_canvas, term.lists.current, sheets, term.delivered, term.ledger.names, stamps
         )
         tables.write(found, out, stamps)
-        register.write(filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, out)
+        register.write(
+            filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, term.ledger.versions, out
+        )
         pages.write(found, out, stamps)
         stamps.save()
         outputs.remember(out, term.ledger.names)

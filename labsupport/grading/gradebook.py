@@ -14,11 +14,11 @@ import shlex
 from collections.abc import Collection, Mapping, Sequence
 
 from labsupport.checks.exercise import Exercise
-from labsupport.grading import records, resubmissions, totals
+from labsupport.grading import records, resubmissions, totals, versions
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.collect import MAX_VERSIONS, Notebook, Refused
-from labsupport.grading.intake.instructor import NO_CHANGE, Adjustment, Adjustments, Lapsed, Work
+from labsupport.grading.intake.instructor import NO_CHANGE, Adjustment, Adjustments, Lapsed, Version, Work
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.mark_tables import MarkTable
 from labsupport.grading.intake.names import sort_key
@@ -32,7 +32,7 @@ from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons.catalogue import is_stop
 from labsupport.node.verdict import Cause, Outcome
-from labsupport.questions.question import BY_HAND
+from labsupport.questions.question import BY_HAND, is_written
 
 NOTHING_SUBMITTED = "nothing was submitted"
 MAYBE_UNMATCHED = (
@@ -42,6 +42,10 @@ MAYBE_UNMATCHED = (
 LET_CANVAS_DEDUCT = "; to leave late penalties to Canvas, set lms_deducts = true in term.toml"
 NOT_IN_TABLE = "{table} has no mark for this learner; enter the mark, 0 or EX there"
 PASS_WORKSHEET = "; or grade the download again with its grading worksheet in --class, which has all the times"
+FORMER_RULES = (
+    "{learner}: another version for {name} might earn more, because it has an answer that you marked or one that has "
+    "no mark. The mark was already exported, and was kept. To compare the versions again, add --regrade."
+)
 SET_DUE = "; a time also needs the assignment's due date in term.toml"
 SET_ZONE = "; a local time, also one from the LMS, needs time_zone in term.toml"
 
@@ -75,6 +79,9 @@ class Folder:
         extensions, unread_extension: The deadlines that the LMS states, and why one of them cannot be read.
         replaced: The IDs of the wrong files after which the learner has submitted readable work.
         timeless: See `Row.work_without_time`.
+        labels: The `Work.labels` of each lesson.
+        former_points: The mark that was exported for this very work before a mark belonged to an answer, or None. The
+            rules of that time still apply if the present ones would change or reopen it.
     """
 
     submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
@@ -89,6 +96,8 @@ class Folder:
     unread_extension: str = ""
     replaced: set[str] = dataclasses.field(default_factory=set)
     timeless: frozenset[str] = frozenset()
+    labels: Mapping[str, Sequence[str]] = dataclasses.field(default_factory=dict)
+    former_points: float | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -139,6 +148,7 @@ class Gradebook:
     now: datetime.datetime
     roster: Roster = NO_ROSTER
     tables: Mapping[str, MarkTable] = dataclasses.field(default_factory=dict)
+    _has_former_rules: bool = False
     _warnings: list[str] = dataclasses.field(default_factory=list)
     _counted: dict[tuple[str, str], tuple[Assignment, Notebook]] = dataclasses.field(default_factory=dict)
 
@@ -170,7 +180,8 @@ class Gradebook:
         ]
         if not provisional:
             return []
-        paper = self._paper(assignment, one, folder, _of_lesson(folder, one))
+        book = dataclasses.replace(self, _has_former_rules=folder.former_points is not None)
+        [paper] = book._papers(assignment, [one], folder, _of_lesson(folder, one))
         is_decided = paper.change or self.changes.of(one.owner, assignment.name, work=_work(folder, folder.submissions))
         return [
             mark.exercise.id for mark in paper.marks if mark.exercise.id in provisional and (is_decided or mark.change)
@@ -261,7 +272,7 @@ class Gradebook:
         self, assignment: Assignment, folders: Mapping[Owner, Folder], expected: Collection[Owner]
     ) -> dict[Owner, Paper]:
         """Return the whole class's marks for one assignment."""
-        papers = {owner: self._whole(assignment, owner, own) for owner, own in folders.items() if own.submissions}
+        papers = {owner: self._submitted(assignment, owner, own) for owner, own in folders.items() if own.submissions}
         _report_waivers(assignment.name, papers, self._warnings)
         self._warnings += _other_tests(papers)
         kept = [owner for owner, own in folders.items() if own.is_kept]
@@ -316,6 +327,21 @@ class Gradebook:
         counts = collections.Counter(number for one in self.policy.assignments for number in one.parts)
         return {number for number, count in counts.items() if count > 1}
 
+    def _submitted(self, assignment: Assignment, owner: Owner, folder: Folder) -> Paper:
+        """Return the mark for one learner's submissions, which is the exported one if only the rules have changed."""
+        if folder.former_points is None or len(folder.submissions) == 1:
+            return self._whole(assignment, owner, folder)
+
+        def is_as_exported(has_former_rules: bool) -> bool:
+            trial = dataclasses.replace(self, _has_former_rules=has_former_rules, _warnings=[], _counted={})
+            paper = trial._whole(assignment, owner, folder)
+            return not paper.open and paper.exported_points == folder.former_points
+
+        if is_as_exported(has_former_rules=False) or not is_as_exported(has_former_rules=True):
+            return self._whole(assignment, owner, folder)
+        self._warnings.append(FORMER_RULES.format(learner=owner.name, name=named(assignment.name)))
+        return dataclasses.replace(self, _has_former_rules=True)._whole(assignment, owner, folder)
+
     def _whole(self, assignment: Assignment, owner: Owner, folder: Folder) -> Paper:
         """Return one learner's mark for an assignment."""
         submissions = [one for one in folder.submissions if not (isinstance(one, Carried) and one.is_absent)]
@@ -336,12 +362,13 @@ class Gradebook:
         files.sort(key=lambda file: (file.is_shared, file not in folder.in_place))
         reopened = [reason for part in parts for reason in part.reopened]
         lapsed = [one for change in paper.changes for one in change.lapsed]
-        reopened += [_why_lapsed(one, owner, assignment) for one in lapsed if one.change.award or paper.open]
+        reopened += [
+            _why_lapsed(one, owner, assignment) for one in lapsed if one.change.award or _is_missed(one, paper)
+        ]
         if awards := [one for one in lapsed if one.change.award]:
-            notebooks = [one for one in submissions if isinstance(one, Notebook)]
-            versions = [self._paper(assignment, one, folder, _of_lesson(folder, one)) for one in notebooks]
+            graded = [version for part in parts for version in (part, *part.others)]
             awards = [
-                dataclasses.replace(one, is_harmless=resubmissions.is_harmless(one, paper, versions)) for one in awards
+                dataclasses.replace(one, is_harmless=resubmissions.is_harmless(one, paper, graded)) for one in awards
             ]
         was_excused = any(isinstance(one, Carried) and one.is_excused for one in folder.submissions)
         return records.replace(
@@ -360,11 +387,11 @@ class Gradebook:
     ) -> Paper:
         """Return a learner's result for one lesson of an assignment, from their submissions for that lesson."""
         work = _work(folder, own)
-        versions = [one for one in own if isinstance(one, Notebook)]
+        notebooks = [one for one in own if isinstance(one, Notebook)]
         unreadable = [one for one in own if isinstance(one, Refused)]
-        if versions:
-            papers = resubmissions.weighed([self._paper(assignment, one, folder, work) for one in versions])
-            paper = self._best(list(zip(versions, papers, strict=True)), unreadable, folder.replaced)
+        if notebooks:
+            papers = resubmissions.weighed(self._papers(assignment, notebooks, folder, work))
+            paper = self._best(list(zip(notebooks, papers, strict=True)), unreadable, folder.replaced)
         else:
             # The instructor can still give points, so every exercise gets a mark.
             files = tuple(one.hand_in for one in unreadable)
@@ -374,8 +401,9 @@ class Gradebook:
             answers = [Assembled(exercise, missing=why, outcome=outcome) for exercise in assignment.ids]
             empty = Notebook(files[0] if files else HandIn(owner), "", "", lesson, [], answers)
             doubts = tuple(file.doubt for file in files if file.doubt)
-            paper = dataclasses.replace(self._paper(assignment, empty, folder, work), files=files, review=doubts)
-        if folder.doubts and not any(one.begun for one in versions):
+            [paper] = self._papers(assignment, [empty], folder, work)
+            paper = dataclasses.replace(paper, files=files, review=doubts)
+        if folder.doubts and not any(one.begun for one in notebooks):
             return dataclasses.replace(paper, review=(*paper.review, *dict.fromkeys(folder.doubts)))
         return paper
 
@@ -419,6 +447,7 @@ class Gradebook:
         warnings += [about(f"{name}: {mark.exercise.id}", line) for mark in paper.marks for line in mark.lines]
         files = [one.hand_in for one, _ in ranked] + [one.hand_in for one in unreadable]
         review = [*paper.review, *(file.doubt for file in files)]
+        contenders = [(one, other, mark) for one, other in others for mark in resubmissions.contenders(paper, other)]
         if not all(mark.verdict or mark.is_excused for mark in paper.marks) or (paper.late and paper.late_percent):
             # Another notebook from this learner, which is unreadable or has undecided marks, might earn more points
             # than the best one. Even a replaced PDF might show that late work was finished on time.
@@ -428,11 +457,9 @@ class Gradebook:
                 if one.hand_in.id not in replaced or (paper.late_percent and not one.has_no_answer)
             ]
             review += [
-                Reason(Kind.OTHER_VERSION, file=one.name, reason=undecided[0].open)
-                for one, other in ranked[1:]
-                if (undecided := [mark for mark in other.marks if mark.open and not mark.change])
-                and _best_case(other) > paper.points
-                and not paper.open
+                Reason(Kind.OTHER_VERSION, file=f"{one.name} ({other.label})", reason=mark.open)
+                for one, other, mark in contenders
+                if not mark.is_by_hand and not paper.open
             ]
             if not_graded := max(one.not_graded for one, _ in papers):
                 count = len(distinct) + not_graded
@@ -443,25 +470,34 @@ class Gradebook:
         rivals = [
             one for one in rivals if one is paper or dataclasses.replace(one, late_percent=0).points > paper.points
         ]
+        # No decision on the whole assignment settles these, just as none marks a written answer that counts.
+        unread: dict[tuple[str, int], str] = {}
+        for _, other, mark in contenders if not self._has_former_rules else ():
+            is_same = any((one.exercise, one.answer) == (mark.exercise, mark.answer) for one in paper.marks)
+            if mark.is_by_hand and not is_same:
+                reason = Reason(Kind.UNREAD_VERSION, version=other.label, exercise=mark.exercise.id)
+                unread.setdefault((mark.exercise.id, mark.answer), reason)
         return records.replace(
             paper,
             files=tuple(dict.fromkeys(files)),
             review=reasons,
-            reopened=rivals[0].reopened if rivals else (),
+            reopened=(*(rivals[0].reopened if rivals else ()), *unread.values()),
             is_settled=paper.is_settled and not others and not unreadable,
             others=tuple(other for _, other in others),
         )
 
-    def _paper(self, assignment: Assignment, one: Notebook, folder: Folder, work: Work) -> Paper:
-        """Return the result that one version earns."""
-        part = assignment.parts[one.lesson]
-        work = work._replace(version=one.hand_in.work)
-        # A lesson's number names a mark only if the lesson belongs to a single assignment.
-        own_scope = [] if one.lesson in (assignment.name, *self._split_lessons) else [one.lesson]
-        overall = self.changes.of(one.owner, *own_scope, assignment.name, "", work=work)
-        is_one_of_several = len(assignment.parts) > 1
-        change = self.changes.of(one.owner, *own_scope, work=work) if is_one_of_several else overall
-        marks = []
+    def _papers(self, assignment: Assignment, notebooks: Sequence[Notebook], folder: Folder, work: Work) -> list[Paper]:
+        """Return the result that each version of one lesson earns."""
+        lesson = notebooks[0].lesson
+        judged = [self._judged(assignment.parts[lesson], one) for one in notebooks]
+        answers = versions.compared(notebooks, judged, self.policy.zone_of_lms(assignment))
+        work = work._replace(labels=folder.labels.get(lesson, ()), has_former_rules=self._has_former_rules)
+        pairs = zip(notebooks, judged, strict=True)
+        return [self._paper(assignment, one, marks, answers, folder, work) for one, marks in pairs]
+
+    def _judged(self, part: Assignment, one: Notebook) -> list[tuple[Assembled, Mark]]:
+        """Return a version's answers with their marks, before any decision of the instructor."""
+        found = []
         for exercise, answer in _answers(part, one):
             verdict, review = self.verdicts.judged(one, answer, part.rules.seed_failures, part.rules.partial)
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
@@ -475,7 +511,35 @@ class Gradebook:
             if isinstance(one, Carried):
                 verdict = dataclasses.replace(verdict, misconception=one.misconceptions.get(exercise.id, ""))
                 mark = dataclasses.replace(mark, verdict=verdict, carried=one.earned[exercise.id])
-            own = self.changes.of(one.owner, exercise.id, work=work._replace(earned=mark.earned))
+            found.append((answer, mark))
+        return found
+
+    def _paper(
+        self,
+        assignment: Assignment,
+        one: Notebook,
+        judged: Sequence[tuple[Assembled, Mark]],
+        answers: Mapping[str, Mapping[str, Version]],
+        folder: Folder,
+        work: Work,
+    ) -> Paper:
+        """Return the result that one version earns. `answers` has the `Work.versions` of each exercise."""
+        part = assignment.parts[one.lesson]
+        work = work._replace(version=one.hand_in.work)
+        # A lesson's number names a mark only if the lesson belongs to a single assignment.
+        own_scope = [] if one.lesson in (assignment.name, *self._split_lessons) else [one.lesson]
+        overall = self.changes.of(one.owner, *own_scope, assignment.name, "", work=work)
+        is_one_of_several = len(assignment.parts) > 1
+        change = self.changes.of(one.owner, *own_scope, work=work) if is_one_of_several else overall
+        marks = []
+        for answer, mark in judged:
+            exercise = mark.exercise
+            given = answers[exercise.id]
+            own = self.changes.of(
+                one.owner, exercise.id, work=work._replace(versions=given, is_written=is_written(exercise))
+            )
+            if len(given) > 1:
+                mark = dataclasses.replace(mark, answer=given[work.version].answer)
             if is_one_of_several and change.excused:
                 own = dataclasses.replace(own, excused=True)
             if own is not NO_CHANGE or answer.is_waived:
@@ -503,6 +567,7 @@ class Gradebook:
             submitted=overall.submitted or one.hand_in.time,
             due=part.rules.deadline(overall.due),
             version=one.hand_in.work,
+            label=versions.label(work.labels, one.hand_in.work),
         )
 
     def _why_time_is_needed(self, assignment: Assignment, file: HandIn, lateness: Lateness) -> str:
@@ -522,8 +587,17 @@ def _version(one: Notebook) -> str:
 
 def _may_earn(mark: Mark) -> bool:
     """Return whether a mark has points to deduct from, or may have after `resubmissions.weighed`."""
-    change = mark.change
-    return bool(mark.awarded or (change.is_limit and mark.earned) or any(one.change.mark for one in change.lapsed))
+    return bool(mark.awarded or any(one.change.mark for one in mark.change.lapsed))
+
+
+def _is_missed(line: Lapsed, paper: Paper) -> bool:
+    """Return whether a confirmation or a comment would settle an open question if it had not lapsed."""
+    on_exercise = [mark for mark in paper.marks if mark.exercise.id == line.subject]
+    is_in_doubt = not on_exercise and any(part.review or part.reopened for part in paper.parts or [paper])
+    if not line.change.confirmed:  # Unlike a confirmation, a comment does not settle a missing time.
+        is_in_doubt = not on_exercise and any(part.review for part in paper.parts or [paper])
+    undecided = [mark for mark in on_exercise or paper.marks if mark.open and not (mark.change or mark.is_by_hand)]
+    return bool(paper.open) and (is_in_doubt or bool(undecided))
 
 
 def _why_lapsed(line: Lapsed, owner: Owner, assignment: Assignment) -> Reason:
@@ -643,11 +717,6 @@ def _other_tests(papers: Mapping[Owner, Paper]) -> list[str]:
         f"earlier edition or edited the cell, and may have seen a pass: {'; '.join(sorted(own, key=sort_key))}."
         for question, own in names.items()
     ]
-
-
-def _best_case(paper: Paper) -> float:
-    """Return the points that a learner would get for a lesson if all the undecided answers were right."""
-    return paper.points + sum(mark.exercise.points - mark.awarded for mark in paper.marks if mark.open)
 
 
 def _hides_learners(file: HandIn) -> bool:

@@ -20,6 +20,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import csv
+import dataclasses
 import io
 import json
 import shutil
@@ -30,7 +31,7 @@ from typing import Any
 from labsupport import formats
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import journal, ownership, recoding
+from labsupport.grading import journal, ownership, recoding, records
 from labsupport.grading.intake import instructor
 from labsupport.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
@@ -124,6 +125,26 @@ def _migrate(folder: Path, found: int) -> None:
 def _to_format_7(folder: Path) -> None:
     """Convert a term's record of format 4, 5 or 6. After an interruption, each step runs again on its own result."""
     recoding.store_tables_as_utf8(folder)
+    _free_bindings_of_comments(folder)
+
+
+@dataclasses.dataclass(frozen=True)
+class _Ledger:
+    """The part of the ledger that format 7 changes."""
+
+    decisions: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
+
+
+def _free_bindings_of_comments(folder: Path) -> None:
+    """Take the comments out of the keys of `Ledger.decisions`, so that correcting one keeps its line's binding."""
+    path = folder / "record" / "ledger.json"
+    if not path.exists():
+        return
+    decisions = {}
+    for key, work in records.read(_Ledger, path).decisions.items():
+        learner, scope, decision, *rest = json.loads(key)
+        decisions[json.dumps([learner, scope, decision[:1] if isinstance(decision, list) else decision, *rest])] = work
+    write_atomically(path, json.dumps(json.loads(path.read_bytes()) | {"decisions": decisions}))
 
 
 def entries(path: Path) -> dict[str, Any]:

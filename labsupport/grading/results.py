@@ -66,6 +66,7 @@ class Mark:
         is_waived: Whether the exercise does not count, because the learner's release lacked it.
         carried: The points that it earned in the results of an earlier release, which kept no test cases.
         has_other_tests: Whether the learner's notebook has other tests for this question than the instructor's.
+        answer: It is equal for those of one learner's versions that have the same answer to the exercise.
         written: The answer to a written question, even a blank one. Its `digest` says whether two are the same.
         hidden_failure: The failed hidden test with its values, but only if term.toml lets learners see it.
     """
@@ -80,6 +81,7 @@ class Mark:
     is_waived: bool = False
     carried: float = 0.0
     has_other_tests: bool = False
+    answer: int = dataclasses.field(default=0, compare=False)
     written: WrittenAnswer | None = None
     hidden_failure: Verdict | None = None
 
@@ -92,6 +94,11 @@ class Mark:
     def is_unmarked(self) -> bool:
         """Whether this is a written answer that still needs its mark."""
         return self.is_by_hand and not (self.change.award or self.is_excused)
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether the instructor has decided on this answer. A comment alone does not mark a written one."""
+        return bool(self.change) and not self.is_unmarked
 
     @property
     def is_excused(self) -> bool:
@@ -158,6 +165,7 @@ class Paper:
         is_settled: Whether it is final without a change, because an earlier release had already exported it.
         submitted, due: The time of the submission that counts, and the learner's deadline.
         version: The `HandIn.work` of the submission that counts.
+        label: The name of that version in changes.csv, such as "v2".
         others: The results of the versions that do not count.
     """
 
@@ -180,6 +188,7 @@ class Paper:
     version: str = ""
     lapsed: tuple[Lapsed, ...] = ()
     others: tuple[Paper, ...] = ()
+    label: str = ""
 
     @property
     def has_work(self) -> bool:

@@ -106,7 +106,7 @@ def test_a_mark_belongs_to_the_version_that_the_instructor_saw(grade):
     grade({BOB: PARTLY, BOB_LATE: RIGHT}, "--late-percent", "20")
     for _ in range(2):
         assert grade(lines="bob,00.1,,,,,,,1.5").points == {"bob": 3.6}
-    assert "(the mark 1.5) was written before" in grade({BOB: notebook(version=1)}).printed
+    assert "(the mark 1.5) was written before" in grade({BOB: notebook(first_answer="REWRITTEN")}).printed
     assert grade(None, "--reconfirm", "bob").points == {"bob": 4.5}
     assert grade(lines="bob,00.1,,,,,,,0").points == {"bob": 3}
 

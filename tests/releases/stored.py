@@ -1,6 +1,7 @@
 """Unpack the archived files of a release.
 
 This folder holds each release's files under its commit, so the tests need no Git history. Never edit these copies.
+e7fed467/resubmitted_term.tar.xz is a results folder for tests/grading/test_versions.py.
 To add a release:
 
 1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, tour/, and idl/ if that has changed.

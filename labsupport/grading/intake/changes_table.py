@@ -10,7 +10,7 @@ from pathlib import Path
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.policy.rules import Policy
 
-Key = tuple[str, str]  # A line's learner as written, and its scope. See `instructor.split_scope`.
+Key = instructor.Key
 Cells = dict[str, str]  # A line's other cells by column, without the empty ones.
 DECISION_COLUMNS = instructor.DECISION_COLUMNS
 TEXT_COLUMNS = ("learner", "comment", "belongs_to")

@@ -15,12 +15,18 @@ instructors. A line's scope is its `lesson`, followed by its `version` if it has
 A decision belongs to the work that the instructor had seen when the line was written. `Adjustments.bound` records that
 work, and the line lapses when the learner submits something else; `grading.resubmissions` decides whether that needs
 the instructor. Excuses, extensions and general comments are about the learner, so they always apply.
+
+A mark belongs to an answer, and covers that answer in every version. A comment never lapses: for other work, it becomes
+a remark, which settles nothing and names the version that it was about.
 """
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import datetime
+import functools
+import itertools
 import json
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -41,6 +47,7 @@ from labsupport.lessons import catalogue, omissions
 
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
+Key = tuple[str, str]  # A line's learner as written, and its scope.
 HEADER = "learner,lesson,points,late,comment\n"
 DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
 KNOWN_COLUMNS = ("learner", "lesson", "version", *DECISION_COLUMNS)
@@ -54,6 +61,7 @@ COLUMNS |= {
 }
 LATE = dict.fromkeys(("yes", "y", "true", "1", "late", "x", "ja", "wahr", "oui", "vrai"), True)
 LATE |= dict.fromkeys(("no", "n", "false", "0", "nein", "falsch", "non", "faux"), False)
+ANOTHER_VERSION = "another version"
 EXCUSED = ("ex", "excused")
 # This matches a lesson number or an exercise ID, even after a spreadsheet has turned "01" into "1", or "12.1" into
 # "12,1" or "12.10".
@@ -87,13 +95,14 @@ class Adjustment:
         due: The learner's own deadline, or the time that is added to the assignment's.
         extensions: The `due` of each line that applies.
         submitted: When the work was submitted.
-        is_remark: Whether the comment is about the learner or the lateness, and not about the work.
+        is_remark: Whether the comment is about the learner, the lateness or other work, and not about this work.
         lapsed: The lines that no longer apply, because they were written for other work.
         mark: The points that replace those which an exercise has earned.
         is_limit: Whether `mark` was given for another version of the work, so that it can only lower this one.
         accepted: The waiting mark that the instructor agrees to export.
         lines: The keys of the lines that apply and are more than a comment.
         rulings: Those of `lines` that set points or lateness. An extension or a waiver is no consent to a lower mark.
+        subject_of: The keys of the lines whose mark or comment was given for this very answer, even if they lapsed.
     """
 
     points: float = 0.0
@@ -111,6 +120,7 @@ class Adjustment:
     is_limit: bool = False
     accepted: float | None = None
     extensions: tuple[datetime.datetime | datetime.timedelta, ...] = dataclasses.field(default=(), compare=False)
+    subject_of: tuple[Key, ...] = dataclasses.field(default=(), compare=False)
 
     @property
     def award(self) -> str:
@@ -135,8 +145,9 @@ class Lapsed:
         learner, scope, table: The line's key, and the name of its file.
         change: What the line states.
         work: The work that the instructor had seen.
-        versions: The part of that work that a mark was given for.
+        versions: The versions that have the answer which a mark was given for.
         is_orphaned: Whether none of `versions` is on record any more.
+        has_answer: Whether one of `versions` is among the graded notebooks.
         is_harmless: See `resubmissions.is_harmless`. It is set only in `Paper.lapsed`.
     """
 
@@ -147,7 +158,31 @@ class Lapsed:
     work: tuple[str, ...]
     versions: tuple[str, ...]
     is_orphaned: bool
+    has_answer: bool = False
     is_harmless: bool = False
+
+    @property
+    def key(self) -> Key:
+        return self.learner, self.scope
+
+    @property
+    def subject(self) -> str:
+        """Its scope without a version."""
+        return split_scope(self.scope)[0]
+
+
+class Version(NamedTuple):
+    """One version's answer to an exercise.
+
+    Attributes:
+        answer: It is equal for the versions that have the same answer.
+        earned: The points that the answer has earned.
+        name: What a comment calls the version, such as "your version of 2 March".
+    """
+
+    answer: int
+    earned: float
+    name: str
 
 
 class Work(NamedTuple):
@@ -161,7 +196,11 @@ class Work(NamedTuple):
         is_reconfirmed: Whether the instructor has extended the earlier decisions to the present work.
         untimed: The work that has no time of submission, and that the LMS does not show as on time either.
         counted: The versions that the previous results showed.
-        earned: The points that `version` has earned for the exercise whose line is wanted.
+        labels: The work that the labels v1, v2 and so on stand for.
+        versions: Each version's answer to the exercise whose lines are wanted.
+        is_written: Whether that exercise is a written question.
+        has_former_rules: Whether a mark covers only the file that it was given for, and limits all the others, as it
+            did before format 7. See `Folder.former_points`.
     """
 
     present: frozenset[str] = frozenset()
@@ -171,10 +210,37 @@ class Work(NamedTuple):
     is_reconfirmed: bool = False
     untimed: frozenset[str] = frozenset()
     counted: frozenset[str] = frozenset()
-    earned: float = 0.0
+    labels: Sequence[str] = ()
+    versions: Mapping[str, Version] = {}
+    is_written: bool = False
+    has_former_rules: bool = False
+
+    def alike(self, work: Collection[str]) -> set[str]:
+        """Return `work`, and the other versions that have one of its answers."""
+        answers = {self.versions[one].answer for one in work if one in self.versions}
+        return {*work, *(one for one, version in self.versions.items() if version.answer in answers)}
+
+    def reach(self, work: Collection[str]) -> set[str]:
+        """Return the versions that a mark for `work` covers."""
+        return set(work) if self.has_former_rules else self.alike(work)
 
 
 NO_WORK = Work()
+
+
+class _Identities(NamedTuple):
+    """The keys in `Adjustments.bound` of one line.
+
+    Attributes:
+        on_points: For the work that the instructor had seen. A new reason awards nothing anew, so it has no comment.
+        on_time: For the work that its lateness applies to.
+        on_version, on_comment: For the versions that its mark and its comment are about. Equal without a mark.
+    """
+
+    on_points: str
+    on_time: str
+    on_version: str
+    on_comment: str
 
 
 class Adjustments:
@@ -182,7 +248,7 @@ class Adjustments:
 
     Args:
         found: Maps a pair (learner, scope) to its change. The learner's name is as written in the table. The scope is
-            a lesson number, an exercise ID, or "" for all lessons.
+            a lesson number, an exercise ID with or without a version, or "" for all lessons.
         file_name: The table's name in messages.
         adds_up: Whether a line for all lessons applies in addition to a line for one lesson. Otherwise the line for one
             lesson replaces it.
@@ -206,6 +272,7 @@ class Adjustments:
         self._ambiguous: set[str] = set()
         self._of_groups: dict[tuple[str, str], list[str]] = {}
         self._newly_bound: dict[str, set[str]] = {}
+        self._without_version: set[Key] = set()
         self.authors: dict[tuple[str, str], list[str]] = {}
         self.bound: Mapping[str, Collection[str]] = {}
         self.addressees = Addressees()
@@ -229,7 +296,7 @@ class Adjustments:
         self._of_groups = {}
         for name, scope in self._found:
             matches = index.find(name, Match.ACCENTS)[1] or submitted_as.matching(name, Match.ALIAS)
-            matches = self.addressees.resolve(name, scope, matches, listed)
+            matches = self.addressees.resolve(name, split_scope(scope)[0], matches, listed)
             if len(matches) == 1:
                 self._spellings.setdefault((matches[0], scope), []).append(name)
             elif matches:
@@ -271,7 +338,8 @@ class Adjustments:
     def lessons(self, owner: Owner) -> set[str]:
         """Return the lessons for which the table has a decision on a learner."""
         decided = [key for key, change in self._found.items() if change]
-        return {catalogue.lesson_of(scope) for name, scope in decided if name in self.spellings(owner, scope)}
+        own = [split_scope(scope)[0] for name, scope in decided if name in self.spellings(owner, scope)]
+        return set(map(catalogue.lesson_of, own))
 
     def extensions(self, scopes: Collection[str]) -> list[tuple[str, datetime.datetime | datetime.timedelta]]:
         """Return the name and the extension in each line for these scopes, even if the learner is not known yet."""
@@ -284,13 +352,28 @@ class Adjustments:
         """
         keys = []
         for scope in scopes:
-            shared = [name for group in work.groups for name in self._of_groups.get((letters(group), scope), ())]
-            keys += [(name, scope) for name in (*self.spellings(owner, scope), *shared)]
+            for own in (scope, *self.versioned.get(scope, ())):
+                keys += [(name, own) for name in self.spellings(owner, own)]
+            for own in (scope, *self.versioned.get(scope, ())):
+                keys += [(name, own) for one in work.groups for name in self._of_groups.get((letters(one), own), ())]
         if not keys:
             return NO_CHANGE
         self._used.update(keys)
-        found = [self._applied(key, work) for key in (keys if self._adds_up else keys[:1])]
-        marked = next((one for one in found if one.mark is not None), NO_CHANGE)
+        if not self._adds_up:
+            first = split_scope(keys[0][1])[0]
+            keys = [(name, scope) for name, scope in keys if (name, split_scope(scope)[0]) == (keys[0][0], first)]
+        found = []
+        marks = []
+        # A learner's own lines come before their group's. Under one name, an answer's own mark comes before any limit.
+        for _, same_name in itertools.groupby(keys, key=self._addressee):
+            lines = list(same_name)
+            marked_by = self._marked_by(lines, work)
+            applied = [self._applied(key, work, marked_by) for key in lines]
+            found += applied
+            marks += sorted((one for one in applied if one.mark is not None), key=lambda one: (one.is_limit, one.mark))
+        marked = marks[0] if marks else NO_CHANGE
+        # The comment on this answer comes before those on other versions.
+        found.sort(key=lambda one: bool(work.versions) and not one.subject_of)
         return Adjustment(
             points=sum(one.points for one in found),
             late=next((one.late for one in found if one.late is not None), None),
@@ -307,32 +390,45 @@ class Adjustments:
             mark=marked.mark,
             is_limit=marked.is_limit,
             accepted=next((one.accepted for one in found if one.accepted is not None), None),
+            subject_of=tuple(key for one in found for key in one.subject_of),
         )
 
-    def _applied(self, key: tuple[str, str], work: Work) -> Adjustment:
+    @functools.cached_property
+    def versioned(self) -> dict[str, list[str]]:
+        """The scopes with a version that the table has for each exercise."""
+        found = collections.defaultdict(list)
+        for scope in sorted({scope for _, scope in self._found}):
+            exercise, version = split_scope(scope)
+            if version:
+                found[exercise].append(scope)
+        return found
+
+    def _addressee(self, key: Key) -> str:
+        """Return the group that a line names, or an empty string if it names a learner."""
+        name, scope = key
+        return letters(name) if name in self._of_groups.get((letters(name), scope), ()) else ""
+
+    def _marked_by(self, keys: Sequence[Key], work: Work) -> dict[str, Key]:
+        """Return the line that gives each version its mark. One that names the version comes first."""
+        with_mark = [key for key in keys if self._found[key].mark is not None]
+        with_mark.sort(key=lambda key: not split_scope(key[1])[1])
+        subjects = {key: self._subject(key, work) for key in with_mark}
+        found: dict[str, Key] = {}
+        for key, versions in [*subjects.items(), *((key, work.reach(own)) for key, own in subjects.items())]:
+            found = dict.fromkeys(versions, key) | found
+        return found
+
+    def _applied(self, key: Key, work: Work, marked_by: Mapping[str, Key]) -> Adjustment:
         """Return the part of one line that applies to `work`."""
         name, scope = key
         change = self._found[key]
-        on_points, on_time, _ = self._keys(key)
+        on_time = self._keys(key).on_time
         lines = [f"{name}, {scope}: {change.due}, {change.excused}"] if change.due or change.excused else []
+        rulings: list[str] = []
         if change and not change.excused:
-            # A deduction cannot have been meant for a learner who had submitted nothing.
-            is_for_present = work.seen is None or (not work.seen and change.points < 0)
-            covered = self._covered(on_points, work.present if is_for_present else work.seen or (), work)
-            versions = self._marked(key, covered, work)
-            is_orphaned = bool(versions) and versions.isdisjoint(work.present)
-            if is_orphaned or not work.present <= covered:
-                stated = dataclasses.replace(change, lines=(on_points,))
-                seen = (tuple(sorted(covered)), tuple(sorted(versions)))
-                lapsed = Lapsed(name, scope, self._file_name, stated, *seen, is_orphaned)
-                change = dataclasses.replace(
-                    change, points=0.0, mark=None, confirmed=False, comment="", lapsed=(lapsed,)
-                )
-            elif change.award or change.confirmed:
-                lines.append(on_points)
-            if change.mark is not None and work.version:
-                # A mark for a late version must not escape the penalty by raising a punctual one.
-                change = dataclasses.replace(change, is_limit=work.version not in versions)
+            change = self._with_comment(key, self._on_work(key, work, marked_by), work)
+            lines += change.lines
+            rulings += change.rulings
         if change.submitted and change.late is not False and work.untimed:
             # The time of a late resubmission must not make the learner's earlier work late too.
             work = work._replace(present=work.untimed)
@@ -341,22 +437,92 @@ class Adjustments:
             if scope and work.version and work.version not in self._covered(on_time, work.present, work):
                 change = dataclasses.replace(change, submitted=None, late=change.late or None)
         # One time cannot be right for several versions, so it is no consent to a lower mark.
-        sets_lateness = change.late or (change.submitted and len(work.present) <= 1)
-        rulings = [line for line in lines if line == on_points or (line == on_time and sets_lateness)]
+        if change.late or (change.submitted and len(work.present) <= 1):
+            rulings.append(on_time)
         return dataclasses.replace(change, lines=tuple(lines), rulings=tuple(rulings))
 
-    def _marked(self, key: tuple[str, str], covered: set[str], work: Work) -> set[str]:
-        """Return the versions that a line's mark was given for, out of the work `covered`."""
-        mark = self._found[key].mark
-        if mark is None or not work.version:
+    def _on_work(self, key: Key, work: Work, marked_by: Mapping[str, Key]) -> Adjustment:
+        """Return a line without the points, the mark or the confirmation that were not meant for `work`."""
+        change = self._found[key]
+        withdrawn = dataclasses.replace(change, points=0.0, mark=None, confirmed=False, is_remark=True)
+        subject = self._subject(key, work)
+        if split_scope(key[1])[1] and subject.isdisjoint(work.present):
+            return withdrawn
+        seen = self._seen(key, work)
+        own = {version for version, line in marked_by.items() if line == key}
+        has_answer = not own.isdisjoint(work.versions)
+        is_written = work.is_written and not work.has_former_rules
+        settled = seen
+        is_orphaned = False
+        if change.mark is not None:
+            settled = work.reach(seen) | marked_by.keys()
+            if is_written and has_answer:  # Another written answer needs a mark of its own, whatever this one is.
+                settled |= work.versions.keys()
+            is_orphaned = bool(subject) and subject.isdisjoint(work.present) and not work.present <= marked_by.keys()
+        decision = json.dumps([*key, change.points or change.award or [change.confirmed, change.comment]])
+        if is_orphaned or not work.present <= settled:
+            stated = dataclasses.replace(change, lines=(decision,))
+            bound = (tuple(sorted(settled)), tuple(sorted(own)))
+            lapsed = Lapsed(*key, self._file_name, stated, *bound, is_orphaned, has_answer)
+            return dataclasses.replace(withdrawn, lapsed=(lapsed,))
+        if change.award or change.confirmed:
+            # A decision is no consent to what work that arrived later does to the mark.
+            change = dataclasses.replace(change, lines=(decision,), rulings=(decision,) if work.present <= seen else ())
+        if change.mark is None or not work.version or work.version in own:
+            return change
+        # This version has another answer, which a mark can only lower. See `grading.resubmissions`.
+        is_deduction = any(work.versions[one].earned > change.mark for one in own if one in work.versions)
+        is_limit = is_deduction or (work.has_former_rules and work.versions[work.version].earned <= change.mark)
+        return dataclasses.replace(change, mark=change.mark if is_limit else None, is_limit=True)
+
+    def _with_comment(self, key: Key, change: Adjustment, work: Work) -> Adjustment:
+        """Return `change` with a comment that names its version, if it was about another answer than this one."""
+        line = self._found[key]
+        subject = self._subject(key, work)
+        if line.comment and (line.award or line.confirmed):  # The comment outlasts the rest of its line.
+            self._newly_bound[self._keys(key).on_comment] = set(subject)
+        if not subject and split_scope(key[1])[1]:
+            self._without_version.add(key)
+            return dataclasses.replace(change, comment="")
+        if not work.versions or not subject:
+            return change
+        if work.version in work.alike(subject):
+            return change if line.points or line.confirmed else dataclasses.replace(change, subject_of=(key,))
+        names = [work.versions[one].name for one in work.labels if one in subject and one in work.versions]
+        comment = change.comment and f"On {names[-1] if names else ANOTHER_VERSION}: {change.comment}"
+        return dataclasses.replace(change, comment=comment, is_remark=True)
+
+    def _seen(self, key: Key, work: Work) -> set[str]:
+        """Return the work that the instructor had seen when a line was written."""
+        change = self._found[key]
+        keys = self._keys(key)
+        # A deduction cannot have been meant for a learner who had submitted nothing.
+        is_for_present = work.seen is None or (not work.seen and change.points < 0)
+        first: Collection[str] = work.present if is_for_present else work.seen or ()
+        if not (change.award or change.confirmed):  # A comment whose mark was deleted is not a new one.
+            first = self.bound.get(keys.on_comment, first)
+        return self._covered(keys.on_points, first, work)
+
+    def _subject(self, key: Key, work: Work) -> set[str]:
+        """Return the versions that a line was written about."""
+        change = self._found[key]
+        keys = self._keys(key)
+        if label := split_scope(key[1])[1]:
+            number = int(label.removeprefix("v"))
+            return self._covered(keys.on_version, work.labels[number - 1 : number], NO_WORK)
+        seen = self._seen(key, work)
+        if change.mark is None:
+            return seen if change.points or change.confirmed else self._covered(keys.on_comment, seen, work)
+        if not work.version:
             return set()
-        on_points, _, on_version = self._keys(key)
-        versions = self._covered(on_version, work.counted & covered or work.present & covered or covered, NO_WORK)
+        versions = self._covered(keys.on_version, work.counted & seen or work.present & seen or seen, NO_WORK)
         if work.is_reconfirmed:
             if versions and versions.isdisjoint(work.present):
                 versions.update(work.present)
-            elif work.version not in self.bound.get(on_points, ()) and work.earned <= mark:
-                versions.add(work.version)  # On a better version, a credit would turn into a deduction.
+            elif not work.is_written:
+                unseen = work.versions.keys() - set(self.bound.get(keys.on_points, ()))
+                # On a better version, a credit would turn into a deduction.
+                versions.update(one for one in unseen if work.versions[one].earned <= change.mark)
         return versions
 
     def _covered(self, key: str, first: Collection[str], work: Work) -> set[str]:
@@ -368,36 +534,51 @@ class Adjustments:
             covered.update(work.present)
         return covered
 
-    def _keys(self, key: tuple[str, str]) -> tuple[str, ...]:
-        """Return the identities of a line's decisions on points, time and version. A new reason awards nothing anew."""
+    def _keys(self, key: Key) -> _Identities:
         change = self._found[key]
-        points = change.points or change.award or [change.confirmed, change.comment]
-        decisions: list[list[object]] = [[points], [change.late, str(change.submitted)], ["version", change.mark]]
-        return tuple(json.dumps([*key, *decision]) for decision in decisions)
+        decisions: list[list[object]] = [
+            [change.points or change.award or [change.confirmed]],
+            [change.late, str(change.submitted)],
+            ["version", change.mark],
+            ["version", None],
+        ]
+        return _Identities(*(json.dumps([*key, *decision]) for decision in decisions))
 
-    def identities(self, key: tuple[str, str], columns: Collection[str]) -> list[str]:
+    def has_comment(self, key: Key) -> bool:
+        """Return whether the table has this line, with a comment."""
+        return bool(self._found.get(key, NO_CHANGE).comment)
+
+    def identities(self, key: Key, columns: Collection[str]) -> list[str]:
         """Return the keys in `bound` of the decisions that these columns of a line hold."""
         if key not in self._found:
             return []
-        on_points, on_time, on_version = self._keys(key)
+        on_points, on_time, on_version, on_comment = self._keys(key)
         held = {"mark": [on_points, on_version], "points": [on_points], "late": [on_time], "submitted": [on_time]}
-        if not self._found[key].award:
-            held["comment"] = [on_points]
+        if not (self._found[key].award or self._found[key].confirmed):
+            held["comment"] = [on_points, on_comment]
         return [identity for column in columns for identity in held.get(column, ())]
 
     def extended(self, lapsed: Lapsed, work: Iterable[str], counted: Iterable[str]) -> dict[str, tuple[str, ...]]:
-        """Return the entries of `bound` with which a lapsed line also covers `work`, and its mark `counted`."""
-        on_points, _, on_version = self._keys((lapsed.learner, lapsed.scope))
-        bound = {on_points: tuple(sorted({*lapsed.work, *work}))}
+        """Return the entries of `bound` with which a lapsed line also covers `work`.
+
+        A mark stays with its answer. Only one that has no answer any more passes to the versions `counted`.
+        """
+        keys = self._keys(lapsed.key)
+        bound = {keys.on_points: tuple(sorted({*lapsed.work, *work}))}
         if lapsed.change.mark is not None:
-            bound[on_version] = tuple(sorted({*lapsed.versions, *counted}))
+            bound[keys.on_version] = tuple(sorted({*lapsed.versions, *(() if lapsed.has_answer else counted)}))
         return bound
 
     @property
     def bindings(self) -> dict[str, tuple[str, ...]]:
         """The value of `bound` for the next run."""
         known = {**self.bound, **self._newly_bound}
-        return {key: tuple(sorted(known[key])) for line in self._found for key in self._keys(line) if key in known}
+        found: dict[str, tuple[str, ...]] = {}
+        for line, change in self._found.items():
+            keys = self._keys(line)
+            in_use = [key for key in keys if key in known and (change.comment or key != keys.on_comment)]
+            found |= {key: tuple(sorted(known[key])) for key in in_use}
+        return found
 
     @property
     def unused(self) -> dict[str, str]:
@@ -407,12 +588,18 @@ class Adjustments:
         """
         messages = {}
         for name, scope in self._found:
-            if (name, scope) not in self._used and scope not in omissions.current().exercises:
+            subject, version = split_scope(scope)
+            place = f"{self._file_name} for {scope}" if scope else self._file_name
+            if (name, scope) in self._without_version:
+                advice = "delete the line, or write a label from submissions.csv"
+                messages[f"{name}: is listed in {place}, but had no {version} when that was written; {advice}"] = (
+                    subject
+                )
+            elif (name, scope) not in self._used and subject not in omissions.current().exercises:
                 reason = (
                     "fits several learners; use an ID" if name in self._ambiguous else "does not appear in the results"
                 )
-                place = f"{self._file_name} for {scope}" if scope else self._file_name
-                messages[f"{name}: is listed in {place}, but {reason}"] = scope
+                messages[f"{name}: is listed in {place}, but {reason}"] = subject
         return messages
 
 

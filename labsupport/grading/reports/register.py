@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from labsupport.grading import versions
 from labsupport.grading.collect import Notebook, Refused
 from labsupport.grading.intake.names import printable
 from labsupport.grading.policy.rules import Assignment
@@ -20,16 +21,18 @@ def write(
     filed: Sequence[tuple[Assignment, Notebook | Refused]],
     unfiled: Sequence[Notebook | Refused],
     history: Sequence[Change],
+    labels: Mapping[str, Mapping[str, Sequence[str]]],
     folder: Path,
 ) -> None:
-    """Write submissions.csv and history.csv."""
+    """Write submissions.csv and history.csv. `labels` is `Ledger.versions`."""
     prefix = f"{folder.resolve()}{os.sep}"
     rows = []
     for name, one in [*((assignment.name, one) for assignment, one in filed), *(("", one) for one in unfiled)]:
         file = one.hand_in
         time = str(file.time or ("late" if file.late else ""))
         copy = printable(file.path.removeprefix(prefix))
-        rows.append([file.owner.name, name, one.name, time, file.id, file.source, copy])
-    header = ["learner", "assignment", "file", "submitted", "id", "download", "copy"]
+        label = versions.label(labels.get(file.owner.name, {}).get(one.lesson, ()), file.work) if name else ""
+        rows.append([file.owner.name, name, one.name, time, file.id, file.source, copy, label])
+    header = ["learner", "assignment", "file", "submitted", "id", "download", "copy", "version"]
     write_for_people(folder / SUBMISSIONS, [header, *sorted(rows)])
     write_for_people(folder / HISTORY, [Change._fields, *history])

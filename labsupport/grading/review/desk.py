@@ -31,7 +31,7 @@ from labsupport.grading.results import Learner, Paper, Results
 from labsupport.grading.review import listings
 from labsupport.grading.term import ledger, reviewed
 from labsupport.grading.term.downloads import Downloads
-from labsupport.grading.term.record import Term
+from labsupport.grading.term.record import Shown, Term
 from labsupport.grading.term.submitted import short_hash
 from labsupport.grading.verdicts import Verdicts
 
@@ -244,7 +244,7 @@ class Desk:
         self,
         lines: Mapping[Key, Cells],
         renewed: Mapping[Key, Collection[str]],
-        shown: Mapping[Key, tuple[str, Paper]],
+        shown: Mapping[Key, Shown],
         restored: Bindings,
         noted: Mapping[Key, reviewed.Line | None] | None = None,
     ) -> None:

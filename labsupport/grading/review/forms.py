@@ -21,11 +21,12 @@ from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.intake.instructor import Lapsed
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.submissions import index_of
-from labsupport.grading.results import Mark, Paper
+from labsupport.grading.results import Paper
 from labsupport.grading.review import groups, items, lms_forms
 from labsupport.grading.review.desk import Bindings, Desk
 from labsupport.grading.review.items import Item
 from labsupport.grading.term import reviewed
+from labsupport.grading.term.record import Shown
 from labsupport.grading.term.submitted import short_hash
 
 Form = Mapping[str, str]
@@ -112,7 +113,7 @@ class _Edits:
         self._desk = desk
         self._lines: dict[Key, Cells] = {}
         self._renewed: dict[Key, set[str]] = collections.defaultdict(set)
-        self._shown: dict[Key, tuple[str, Paper]] = {}
+        self._shown: dict[Key, Shown] = {}
         self._kept: Bindings = {}
         self._trimmed: list[Key] = []
 
@@ -120,7 +121,8 @@ class _Edits:
         """Return the key of an item's line, and note the work that the form has shown for it."""
         key = item.key(scope)
         if item.paper:
-            self._shown[key] = (item.owner.name, item.paper)
+            answer = item.answer(scope)
+            self._shown[key] = Shown(item.owner.name, item.paper, answer.work if answer else ())
         return key
 
     def put(self, key: Key, cells: Cells, again: bool = False) -> None:
@@ -137,14 +139,13 @@ class _Edits:
         key = self.key(item, scope)
         if not item.is_withheld(scope):
             self.put(key, cells, again)
-        elif cells.get("mark") or cells.get("points") or (cells.get("comment") and not item.lapsed(scope)):
+        elif cells.get("mark") or cells.get("points"):
             self.put(key, dict.fromkeys(items.AWARD_COLUMNS, "") | cells, again=True)
-        elif cells.get("comment"):
-            self.put(key, {"comment": cells["comment"]}, again=True)
+        elif "comment" in cells:
+            self.put(key, {"comment": cells["comment"]})
 
-    def mark(self, item: Item, mark: Mark, text: str | None, comment: str | None, again: bool = False) -> None:
-        """Set an exercise's mark and comment, or with None leave it. Added points stay unless a mark replaces them."""
-        scope = mark.exercise.id
+    def mark(self, item: Item, scope: str, text: str | None, comment: str | None, again: bool = False) -> None:
+        """Set an answer's mark and comment, or with None leave it. Added points stay unless a mark replaces them."""
         cells = {} if comment is None else {"comment": comment}
         if text is not None and (text != item.typed_mark(scope) or (again and text)):
             is_excused = text.lower() in instructor.EXCUSED
@@ -158,12 +159,11 @@ class _Edits:
 
     def settle(self, paper: Paper, lapsed: Lapsed, choice: str) -> None:
         """Keep or drop an award that was given for other work, unless the form has replaced it."""
-        key = (lapsed.learner, lapsed.scope)
-        typed = self._renewed[key]
-        if typed & {"mark", "points"}:
+        key = lapsed.key
+        if self._renewed[key] & {"mark", "points"}:
             return
         if choice == "drop":
-            self.put(key, {name: "" for name in items.AWARD_COLUMNS if name not in typed})
+            self.remove(key, "points" if lapsed.change.mark is None else "mark")
         elif choice == "keep" or lapsed.is_harmless:
             self._lines.setdefault(key, self._desk.table.lines[key])
             self._kept |= self._desk.term.changes.extended(lapsed, paper.work, paper.counted)
@@ -230,9 +230,9 @@ def save_mark(desk: Desk, form: Form) -> Saved:
     name = item.assignment.name
     position = item.position
     edits = _Edits(desk)
-    for mark in paper.marks if paper else ():
-        if f"mark-{mark.exercise.id}" in form:
-            edits.mark(item, mark, form[f"mark-{mark.exercise.id}"], form[f"comment-{mark.exercise.id}"])
+    for scope in (answer.scope for answer in item.answers):
+        if f"mark-{scope}" in form:
+            edits.mark(item, scope, form[f"mark-{scope}"], form[f"comment-{scope}"])
     key = edits.key(item, name)
     points = "EX" if form["excused"] else form["points"] or ("0" if form["confirmed"] else "")
     if form["confirmed"] and form["late"] and not spreadsheets.number(points) and points != "EX":
@@ -284,7 +284,7 @@ def _ticked(desk: Desk, form: Form) -> tuple[list[groups.Group], groups.Group, l
     exercise = form["exercise"]
     found = groups.of_exercise(desk, form["assignment"], exercise)
     group = next((one for one in found if one.name == form["group"]), None)
-    answers = {f"answer-{one.item.stamp(exercise)}": one for one in (group.answers if group else ())}
+    answers = {f"answer-{one.item.stamp(one.scope)}": one for one in (group.answers if group else ())}
     selected = [field for field in form if field.startswith("answer-")]
     if not selected:
         raise LearnerError("No answer is selected.", do="select the learners whom this concerns, or choose Skip")
@@ -300,8 +300,8 @@ def save_group(desk: Desk, form: Form) -> Saved:
     for answer in answers:
         _, own = answer.decision
         comment = _with_comment(own, form["prefilled"], form["comment"]) if form["comment"] else None
-        edits.mark(answer.item, answer.mark, form["mark"] or None, comment, again=bool(answer.mark.change.lapsed))
-    marked = {answer.item.owner.name for answer in answers}
+        edits.mark(answer.item, answer.scope, form["mark"] or None, comment, again=bool(answer.mark.change.lapsed))
+    marked = {answer.name for answer in answers}
     following = groups.next_step(desk, found, group, group.position(form["learner"]), marked)
     undo = edits.save()
     message = f"Saved {form['exercise']} for {len(answers)} of the learners." if undo else "Nothing was changed."
@@ -320,13 +320,13 @@ def _with_comment(own: str, prefilled: str, typed: str) -> str:
 def unmark_group(desk: Desk, form: Form) -> Saved:
     """Remove the instructor's marks from the selected answers of a group. Their comments stay."""
     _, _, answers = _ticked(desk, form)
-    marked = [answer.item for answer in answers if answer.decision[0]]
+    marked = [(answer.item, answer.scope) for answer in answers if answer.decision[0]]
     if not marked:
         raise LearnerError("None of the selected answers has a mark from you.", do="select those that have one")
     queued = _queued(desk)
     edits = _Edits(desk)
-    for item in marked:
-        edits.remove(item.key(form["exercise"]), "mark" if "mark" in item.cells(form["exercise"]) else "points")
+    for item, scope in marked:
+        edits.remove(item.key(scope), "mark" if "mark" in item.cells(scope) else "points")
     undo = edits.save()
     message = f"Removed your mark for {form['exercise']} from {len(marked)} of the learners."
     return Saved(_with_effects(desk, message, queued), undo=undo)

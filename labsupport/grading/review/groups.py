@@ -18,6 +18,7 @@ from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.results import Mark
+from labsupport.grading.review import items
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.items import Item, link
@@ -40,18 +41,30 @@ class Answer(NamedTuple):
     """One learner's answer to an exercise."""
 
     item: Item
-    mark: Mark
+    given: items.Answer
+
+    @property
+    def mark(self) -> Mark:
+        return self.given.mark
+
+    @property
+    def scope(self) -> str:
+        return self.given.scope
+
+    @property
+    def name(self) -> str:
+        """The learner's name, with the answer's versions if the learner has several answers."""
+        return f"{self.item.owner.name} {self.given.labels}".strip()
 
     @property
     def decision(self) -> tuple[str, str]:
         """The instructor's mark and comment."""
-        exercise = self.mark.exercise.id
-        return self.item.typed_mark(exercise), self.item.shown(exercise).get("comment", "")
+        return self.item.typed_mark(self.scope), self.item.shown(self.scope).get("comment", "")
 
     @property
     def questions(self) -> list[str]:
         """The reasons in the queue that a mark for this answer would settle."""
-        return self.item.questions(self.mark.exercise.id)
+        return self.item.questions(self.scope)
 
     @property
     def adjustment(self) -> str:
@@ -62,7 +75,7 @@ class Answer(NamedTuple):
     @property
     def is_pending(self) -> bool:
         """Whether a mark for this answer would replace no decision, add to none, and settle no question."""
-        return not self.mark.change and not self.adjustment and not self.questions
+        return not self.mark.is_decided and not self.adjustment and not self.questions
 
 
 class Selection(NamedTuple):
@@ -89,7 +102,7 @@ class Group:
 
     @property
     def decided(self) -> int:
-        return sum(bool(one.mark.change) for one in self.answers)
+        return sum(one.mark.is_decided for one in self.answers)
 
     @property
     def early_stops(self) -> int:
@@ -106,7 +119,7 @@ class Group:
 
     def position(self, learner: str) -> int:
         """Return the index of a learner's batch, or else that of the first one which still needs a mark."""
-        for is_wanted in (lambda one: one.item.owner.name == learner, lambda one: one.is_pending):
+        for is_wanted in (lambda one: learner in (one.name, one.item.owner.name), lambda one: one.is_pending):
             for index, batch in enumerate(self.batches):
                 if any(map(is_wanted, batch)):
                     return index
@@ -132,7 +145,7 @@ class Group:
     def steps(self, start: int = 0, without: Collection[str] = ()) -> Iterator[str]:
         """Yield the address of each batch from `start` on that needs a mark, leaving out the learners `without`."""
         for batch in self.batches[start:]:
-            names = [one.item.owner.name for one in batch if one.is_pending and one.item.owner.name not in without]
+            names = [one.name for one in batch if one.is_pending and one.name not in without]
             yield from map(self.link, names[:1])
 
 
@@ -146,7 +159,7 @@ def _mistake(answer: Answer) -> tuple[str, str, str]:
         return mark.verdict.summary, mark.verdict.got, mark.code
     written = mark.written
     if written is None or written.position is None or _names_picture(written):
-        return mark.verdict.summary, answer.item.owner.name, ""
+        return mark.verdict.summary, answer.name, ""
     return mark.verdict.summary, "", f"{written.text}\n{written.digest}"
 
 
@@ -160,8 +173,12 @@ def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:
     """Return the submitted answers to an exercise, with the most frequent mistake first and the passes last."""
     found: dict[str, Group] = {}
     for learner, paper in desk.papers.get(assignment, {}).items():
-        for mark in paper.marks:
-            if mark.exercise.id == exercise and paper.files and not mark.is_waived:
+        item = Item(desk, learner, assignment)
+        for given in item.answers_to(exercise) if paper.files else ():
+            mark = given.mark
+            # Of the other versions, only those written answers are listed that need a mark or have one.
+            is_rival = mark.is_by_hand and (given.can_win or mark.is_decided)
+            if (given.counts or is_rival) and not mark.is_waived:
                 mistake = mark.verdict.misconception
                 state = Cause.UNFINISHED if mark.verdict.cause is Cause.UNFINISHED else mark.verdict.outcome
                 name = mistake or state.name
@@ -170,7 +187,7 @@ def of_exercise(desk: Desk, assignment: str, exercise: str) -> list[Group]:
                     found[name] = Group(
                         assignment, mark.exercise, name, "Written answers" if mark.is_by_hand else title
                     )
-                found[name].answers.append(Answer(Item(desk, learner, assignment), mark))
+                found[name].answers.append(Answer(item, given))
     if Outcome.FAIL.name in found and any(group.is_diagnosed for group in found.values()):
         found[Outcome.FAIL.name].title = "Other failures"
     ranks = {outcome.name: rank for rank, outcome in enumerate(UNDIAGNOSED, 1)}

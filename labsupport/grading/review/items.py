@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
+import datetime
+import functools
 import urllib.parse
+from typing import NamedTuple
 
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading import resubmissions
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.collect import Notebook
 from labsupport.grading.intake.changes_table import Cells, Key
-from labsupport.grading.intake.instructor import Lapsed
+from labsupport.grading.intake.instructor import Lapsed, split_scope, with_version
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason, kind_of
-from labsupport.grading.results import HoldReason
+from labsupport.grading.results import HoldReason, Mark, Paper
 from labsupport.grading.review.desk import Desk, scopes
 from labsupport.grading.term.submitted import short_hash
 from labsupport.node.verdict import Verdict
 
-AWARD_COLUMNS = ("mark", "points", "comment")
+AWARD_COLUMNS = ("mark", "points")
 # A new mark counts as the consent that these waiting marks need. See `term.ledger`.
 ENDED_BY_A_MARK = (HoldReason.LOWERED, HoldReason.STACKED, HoldReason.OVERWRITES)
 
@@ -26,6 +29,44 @@ ENDED_BY_A_MARK = (HoldReason.LOWERED, HoldReason.STACKED, HoldReason.OVERWRITES
 def link(page: str, **query: str) -> str:
     """Return the relative address of a page."""
     return f"{page}?{urllib.parse.urlencode(query)}"
+
+
+class Answer(NamedTuple):
+    """One of a learner's different answers to an exercise.
+
+    Attributes:
+        mark: Its result in the first of `versions`.
+        versions: The results of the versions that have it, the best first.
+        scope: The scope of the line that holds its mark and comment. It also names their fields in a form.
+        labels: The labels of `versions`, such as "v1, v3", or an empty string if the learner has no other answer.
+        counts: Whether the version that counts has it.
+        can_win: Whether it is undecided, and a mark could make another version count.
+    """
+
+    mark: Mark
+    versions: tuple[Paper, ...]
+    scope: str
+    labels: str
+    counts: bool
+    can_win: bool
+
+    @property
+    def work(self) -> tuple[str, ...]:
+        return tuple(sorted({one.version for one in self.versions if one.version}))
+
+    @property
+    def name(self) -> str:
+        """The exercise's ID, with the labels."""
+        return f"{self.mark.exercise.id} {self.labels}".strip()
+
+
+def in_order(part: Paper) -> list[Paper]:
+    """Return the results of all versions of one lesson, in the order of their labels."""
+    return sorted([part, *part.others], key=_number)
+
+
+def _number(version: Paper) -> int:
+    return int(version.label.removeprefix("v") or 0)
 
 
 class Item:
@@ -39,10 +80,85 @@ class Item:
         self.assignment = desk.assignments[assignment]
         self.paper = desk.papers[assignment].get(learner)
         self.files = list({file.id: file for file in self.paper.submissions}.values()) if self.paper else []
+        self.parts = (self.paper.parts or (self.paper,)) if self.paper else ()
+        self._answers: dict[str, list[Answer]] = {}
 
     @property
     def link(self) -> str:
         return link("mark", learner=self.owner.name, assignment=self.assignment.name)
+
+    @functools.cached_property
+    def answers(self) -> list[Answer]:
+        """The learner's different answers to all exercises."""
+        return [one for part in self.parts for mark in part.marks for one in self.answers_to(mark.exercise.id)]
+
+    def answers_to(self, exercise: str) -> list[Answer]:
+        """Return the learner's different answers to an exercise, the earliest first."""
+        if exercise not in self._answers:
+            parts = [part for part in self.parts if exercise in part.lesson.ids]
+            self._answers[exercise] = self._compared(parts[0], exercise) if parts else []
+        return self._answers[exercise]
+
+    def answer(self, scope: str) -> Answer | None:
+        """Return the answer whose fields have this scope, or None."""
+        return next((one for one in self.answers_to(split_scope(scope)[0]) if one.scope == scope), None)
+
+    def _compared(self, part: Paper, exercise: str) -> list[Answer]:
+        same: dict[object, list[tuple[Paper, Mark]]] = {}
+        for version in (part, *part.others):
+            [mark] = [one for one in version.marks if one.exercise.id == exercise]
+            # Lines that were written by hand can give one answer two marks, and each of those needs its field.
+            own_mark = None if mark.change.is_limit else mark.change.mark
+            same.setdefault((mark.answer, own_mark), []).append((version, mark))
+        everything = [mark for pairs in same.values() for _, mark in pairs]
+        found: list[Answer] = []
+        for pairs in same.values():
+            best, mark = pairs[0]
+            versions = sorted((version for version, _ in pairs), key=_number)
+            taken = {one.scope for one in found}
+            scope = self._line_about(mark, taken) or self._free_scope(best, mark, everything, is_only=len(same) == 1)
+            labels = ", ".join(one.label for one in versions) if len(same) > 1 else ""
+            counts = best is part
+            can_win = not counts and any(own in resubmissions.contenders(part, one) for one, own in pairs)
+            found.append(Answer(mark, tuple(version for version, _ in pairs), scope, labels, counts, can_win))
+        return sorted(found, key=lambda answer: min(map(_number, answer.versions)))
+
+    def _line_about(self, mark: Mark, taken: set[str]) -> str:
+        """Return the scope of the learner's line about an answer, or an empty string. One with a mark is first."""
+        keys = [key for key in mark.change.subject_of if key in self._keys(key[1]) and key[1] not in taken]
+        keys.sort(key=lambda key: ("mark" not in self._desk.table.lines[key], not split_scope(key[1])[1]))
+        return keys[0][1] if keys else ""
+
+    def _free_scope(self, version: Paper, mark: Mark, everything: list[Mark], is_only: bool) -> str:
+        """Return the scope for an answer that no line is about. It names the version only if that is needed."""
+        exercise = mark.exercise.id
+        line = self.cells(exercise)
+        if not version.label or (is_only and not line):
+            return exercise
+        is_about_another = any(self.key(exercise) in one.change.subject_of for one in everything)
+        # Added points, an excuse, and a mark whose version is gone are shown with the answer that counts.
+        if mark is everything[0] and line.keys() & AWARD_COLUMNS and not is_about_another:
+            return exercise
+        return with_version(exercise, version.label)
+
+    def needs_mark(self, answer: Answer) -> bool:
+        """Return whether the queue asks about an answer."""
+        if not self.paper or not self.paper.open:
+            return False
+        for lapsed in (one for one in self.paper.lapsed if one.subject == answer.mark.exercise.id):
+            if not set(answer.work) <= set(lapsed.work) if lapsed.has_answer else answer.counts:
+                return True
+        return answer.can_win or (answer.counts and bool(answer.mark.open) and not answer.mark.is_decided)
+
+    def time_of(self, version: Paper) -> str:
+        """Return when a version was submitted, in the time zone of its deadline, or an empty string."""
+        time: datetime.datetime | None = version.submitted
+        return f"{time.astimezone((version.due or time).tzinfo):%Y-%m-%d %H:%M}" if time else ""
+
+    def label_of(self, file: HandIn) -> str:
+        """Return the label of a file's version, or an empty string if its lesson has no other version."""
+        versions = (one for part in self.parts if part.others for one in (part, *part.others))
+        return next((one.label for one in versions if one.version == file.work), "")
 
     def key(self, scope: str) -> Key:
         """Return the key of the learner's line for a scope. An existing line keeps its spelling of the name."""
@@ -64,46 +180,53 @@ class Item:
         return next((one for one in awards if (one.learner, one.scope) == self.key(scope)), None)
 
     def is_withheld(self, scope: str) -> bool:
-        """Return whether a line was written for other work, so that saving the form must not repeat it."""
-        if not self.paper or not self.cells(scope):
+        """Return whether a line's mark or points were meant for other work, so that the form must not repeat them."""
+        cells = self.cells(scope)
+        if not self.paper or not cells.keys() & AWARD_COLUMNS:
+            return False
+        answer = self.answer(scope)
+        if answer and self.key(scope) in answer.mark.change.subject_of:
             return False
         if award := self.lapsed(scope):
             return not award.is_harmless
-        lapsed = {(one.learner, one.scope) for change in self.paper.changes for one in change.lapsed}
-        is_outgrown = any(mark.exercise.id == scope and mark.change.mark is None for mark in self.paper.marks)
-        return self.key(scope) in lapsed or (is_outgrown and "mark" in self.cells(scope))
+        if any(one.key == self.key(scope) for change in self.paper.changes for one in change.lapsed):
+            return True
+        is_for_exercise = split_scope(scope)[0] in self.assignment.ids
+        return "mark" in cells and is_for_exercise and not (answer and answer.mark.change.mark is not None)
 
     def shown(self, scope: str) -> Cells:
         """Return the cells of a line that its form shows."""
         withheld = AWARD_COLUMNS if self.is_withheld(scope) else ()
         return {name: text for name, text in self.cells(scope).items() if name not in withheld}
 
-    def questions(self, exercise: str) -> list[str]:
-        """Return the reasons in the queue that a mark for an exercise would settle."""
+    def questions(self, scope: str) -> list[str]:
+        """Return the reasons in the queue that a mark for an answer would settle."""
         paper = self.paper
-        if not paper or not paper.open:
+        answer = self.answer(scope)
+        if not paper or not paper.open or not answer:
             return []
         found = [hold.message for hold in paper.holds if hold.reason in ENDED_BY_A_MARK]
-        marks = [mark for mark in paper.marks if mark.exercise.id == exercise and not mark.is_by_hand]
-        found += [mark.open for mark in marks if mark.open in paper.open]
-        found += [reason for reason in paper.open if kind_of(reason) is Kind.OTHER_VERSION]
-        reasons = dict.fromkeys([*paper.open, *(hold.message for hold in paper.holds)])
-        found += [one for one in reasons if isinstance(one, Reason) and one.values.get("scope") == exercise]
+        if answer.mark.open in paper.open and not answer.mark.is_by_hand:
+            found.append(answer.mark.open)
+        if answer.mark.earned:  # Only a deduction reaches the other versions.
+            found += [reason for reason in paper.open if kind_of(reason) is Kind.OTHER_VERSION]
+        for reason in dict.fromkeys([*paper.open, *(hold.message for hold in paper.holds)]):
+            if isinstance(reason, Reason) and split_scope(reason.values.get("scope", ""))[0] == answer.mark.exercise.id:
+                found.append(reason)
         return found
 
-    def parts(self, exercise: str) -> tuple[Part, ...]:
-        """Return the cells that were run for the answer that counts."""
-        return next((answer.parts for _, answer in self._counted(exercise)), ())
+    def cells_run(self, answer: Answer) -> tuple[Part, ...]:
+        """Return the cells that were run for an answer."""
+        assembled = (one for notebook in self._notebooks_with(answer) for one in notebook.exercises)
+        return next((one.parts for one in assembled if one.exercise == answer.mark.exercise.id), ())
 
-    def hidden_failure(self, exercise: str) -> Verdict | None:
-        """Return how the answer that counts has failed a hidden test, if it has."""
-        stored = (self._desk.verdicts.stored(notebook, exercise) for notebook, _ in self._counted(exercise))
+    def hidden_failure(self, answer: Answer) -> Verdict | None:
+        """Return how an answer has failed a hidden test, if it has."""
+        stored = (self._desk.verdicts.stored(one, answer.mark.exercise.id) for one in self._notebooks_with(answer))
         return next((one.hidden_failure for one in stored if one), None)
 
-    def _counted(self, exercise: str) -> list[tuple[Notebook, Assembled]]:
-        counted = self.paper.counted if self.paper else ()
-        notebooks = [one for one in self._notebooks if one.hand_in.work in counted]
-        return [(one, answer) for one in notebooks for answer in one.exercises if answer.exercise == exercise]
+    def _notebooks_with(self, answer: Answer) -> list[Notebook]:
+        return [one for one in self._notebooks if one.hand_in.work == answer.versions[0].version]
 
     @property
     def _notebooks(self) -> list[Notebook]:
@@ -117,8 +240,7 @@ class Item:
     def written_answers(self) -> list[tuple[str, list[tuple[WrittenAnswer, HandIn]]]]:
         """Return each question in prose, with the learner's different answers and the first file that has each.
 
-        All versions are read, because only the code decides which one counts. A question with points is left
-        out if its mark already shows the only answer.
+        All versions are read, because only the code decides which one counts. The questions in `answers` are left out.
         """
         questions: dict[tuple[str, str], tuple[str, dict[str, tuple[WrittenAnswer, HandIn]]]] = {}
         for notebook in self._notebooks:
@@ -128,9 +250,7 @@ class Item:
                     files.setdefault(answer.digest, (answer, notebook.hand_in))
         for mark in self.paper.marks if self.paper else ():
             if mark.written:
-                key = (mark.exercise.id.partition(".")[0], mark.written.cell)
-                if key in questions and questions[key][1].keys() <= {mark.written.digest}:
-                    del questions[key]
+                questions.pop((mark.exercise.id.partition(".")[0], mark.written.cell), None)
         return [(question, list(files.values())) for question, files in questions.values()]
 
     def typed_mark(self, scope: str) -> str:
@@ -147,19 +267,22 @@ class Item:
     def lines(self) -> dict[Key, Cells]:
         """All lines about this learner's assignment."""
         own = sorted(scopes(self.assignment))
-        keys = [key for scope in own for key in self._keys(scope)]
+        versioned = self._desk.term.changes.versioned
+        keys = [key for one in own for scope in (one, *versioned.get(one, ())) for key in self._keys(scope)]
         keys += [(name, scope) for name in self.submitters for scope in own]
         return {key: self._desk.table.lines[key] for key in keys if key in self._desk.table.lines}
 
-    def stamp(self, exercise: str = "") -> str:
+    def stamp(self, scope: str = "") -> str:
         """Return a hash of the work and the decisions that a form shows, by which a stale form is recognized."""
         paper = self.paper
         work = [sorted(file.id for file in self.files), paper and [(one.earned, one.code) for one in paper.marks]]
         shown: object
-        if exercise:
-            shown = [self.cells(exercise), self.questions(exercise)]
+        if scope:
+            answer = self.answer(scope)
+            shown = [scope, answer and answer.work, self.cells(scope), self.questions(scope)]
         else:
-            shown = [self.lines, paper and (paper.points, paper.held, paper.lapsed)]
+            fields = [(one.scope, one.work, one.mark.earned) for one in self.answers]
+            shown = [self.lines, fields, paper and (paper.points, paper.held, paper.lapsed)]
         return short_hash(self.owner.name, self.assignment.name, work, shown)
 
     @property

@@ -123,16 +123,16 @@ def _exercise(desk: Desk, query: Form) -> str:
         exercise=group.exercise,
         answers=group.starting_at(position),
         selection=selection,
-        selected={one.item.owner.name for one in selection.answers},
+        selected={one.name for one in selection.answers},
         following=groups.next_step(desk, found, group, position),
     )
 
 
 def _answer(desk: Desk, query: Form) -> str:
     item = items.Item(desk, query["learner"], query["assignment"])
-    marks = [mark for mark in (item.paper.marks if item.paper else ()) if mark.exercise.id == query["exercise"]]
+    given = item.answer(query["exercise"])
     template = _environment().get_template("answer.html")
-    return "".join(template.render(item=item, mark=mark, is_in_group=True) for mark in marks)
+    return template.render(item=item, given=given, mark=given.mark, is_in_group=True) if given else ""
 
 
 def _feedback(desk: Desk, query: Form) -> str:
@@ -206,5 +206,5 @@ def _environment() -> jinja2.Environment:
         "markdown": prose.markdown,
     }
     environment.filters = {**environment.filters, **own}
-    environment.globals = {**environment.globals, "link": items.link, "task": listings.task}
+    environment.globals = {**environment.globals, "link": items.link, "in_order": items.in_order, "task": listings.task}
     return environment

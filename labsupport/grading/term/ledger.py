@@ -13,12 +13,13 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import json
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.files import write_atomically
 from labsupport.grading import records
+from labsupport.grading.collect import Notebook
 from labsupport.grading.gradebook import Filed, Folder
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.people import first_list
@@ -101,6 +102,7 @@ class Row:
         other_verdicts: The `verdicts` of each version that did not count, by its work.
         outgrown: The instructor's marks that wait because their answers have come to earn more, by exercise.
         timeless: See `work_without_time`. It is None in a row from a release that did not record it.
+        has_former_rules: Whether the mark and its work are as they were before format 7. See `Folder.former_points`.
     """
 
     shown: str = NO_MARK
@@ -126,6 +128,7 @@ class Row:
     other_verdicts: dict[str, dict[str, float]] = dataclasses.field(default_factory=dict)
     outgrown: dict[str, float] = dataclasses.field(default_factory=dict)
     timeless: tuple[str, ...] | None = None
+    has_former_rules: bool = True
 
     @property
     def work_without_time(self) -> tuple[str, ...]:
@@ -157,6 +160,7 @@ class Ledger:
         misplaced: The submission's ID and the exercise of each answer that `term.misplaced` has sent to the queue.
         overlooked: The IDs of the submissions that it leaves out. It is None in the ledger of an earlier release.
         canvas: The rows that went to Canvas.
+        versions: The `Work.labels` by learner and lesson. A removed version stays, so that no label is used again.
     """
 
     rows: dict[str, dict[str, Row]] = dataclasses.field(default_factory=dict)
@@ -177,6 +181,7 @@ class Ledger:
     misplaced: tuple[str, ...] = ()
     overlooked: tuple[str, ...] | None = None
     canvas: Imports = dataclasses.field(default_factory=Imports)
+    versions: dict[str, dict[str, tuple[str, ...]]] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def read(cls, out: Path) -> Ledger | None:
@@ -198,7 +203,8 @@ class Ledger:
     ) -> bool:
         """Bind decisions to work, or with None release them, and renew consents. Return whether any changed.
 
-        Nothing else is written, because the rest of this object may depend on a class list that is not stored yet.
+        Only the labels of the versions are written too, because the lines name them. The rest of this object may depend
+        on a class list that is not stored yet.
 
         Args:
             accepted: The `Row.lms_conflict` of each mark that was just accepted, by learner and assignment.
@@ -209,6 +215,7 @@ class Ledger:
         stored = json.loads((out / FILE_NAME).read_bytes())
         self.decisions = {key: work for key, work in {**self.decisions, **decisions}.items() if work is not None}
         stored["decisions"] = self.decisions
+        stored["versions"] = stored.get("versions", {}) | self.versions
         for (name, assignment), lms_mark in accepted.items():
             self._renew_consent(name, assignment, lms_mark)
             if row := stored["rows"].get(name, {}).get(assignment):
@@ -264,6 +271,45 @@ class Ledger:
                     folder.counted = frozenset(row.counted)
                     folder.timeless = frozenset(row.work_without_time)
 
+    def recall_versions(self, filed: Filed, downloads: Sequence[str], regraded: Collection[str]) -> None:
+        """Label each new version, and note in each folder its labels and a mark that predates them. Follows `recall`.
+
+        Args:
+            downloads: The IDs of the downloads, in their order of arrival.
+            regraded: The exercises whose marks follow the present rules from now on.
+        """
+        arrivals = {download: place for place, download in enumerate(downloads)}
+
+        def order(one: Notebook) -> tuple[object, ...]:
+            file = one.hand_in
+            return (
+                arrivals.get(file.source, -1),
+                file.time.timestamp() if file.time else 0,
+                file.late,
+                one.name,
+                file.work,
+            )
+
+        for assignment, folders in filed.folders:
+            for owner, folder in folders.items():
+                for one in sorted((one for one in folder.submissions if isinstance(one, Notebook)), key=order):
+                    self._label(owner.name, {one.lesson: (one.hand_in.work,)})
+                folder.labels = self.versions.get(owner.name, {})
+                row = self.rows.get(owner.name, {}).get(assignment.name)
+                folder.former_points = None
+                if not (row and row.has_former_rules and row.exported and row.shown == str(row.exported[-1])):
+                    continue
+                if not assignment.ids.isdisjoint(regraded):
+                    self.rows[owner.name][assignment.name] = dataclasses.replace(row, has_former_rules=False)
+                elif {one.hand_in.work for one in folder.submissions} <= set(row.work):
+                    folder.former_points = row.exported[-1].points
+
+    def _label(self, name: str, versions: Mapping[str, Sequence[str]]) -> None:
+        """Give the next labels to those of these versions, by lesson, that have none among a learner's."""
+        own = self.versions.setdefault(name, {})
+        for lesson, work in versions.items():
+            own[lesson] = tuple(dict.fromkeys([*own.get(lesson, ()), *work]))
+
     def _follow_keys(self, filed: Filed) -> None:
         """Move the rows of each listed learner to the learner's present name."""
         names = {key: owner.name for key, owner in by_key(filed.owners).items()}
@@ -271,6 +317,9 @@ class Ledger:
         moved = [(new, self.rows.pop(old)) for old, new in renamed.items() if old in self.rows]
         for name, rows in moved:
             self._merge(name, rows)
+        labelled = [(new, self.versions.pop(old)) for old, new in renamed.items() if old in self.versions]
+        for name, versions in labelled:
+            self._label(name, versions)
         self.people = {name: key for key, name in names.items()}
 
     def _merge(self, name: str, rows: Mapping[str, Row]) -> None:
@@ -290,6 +339,7 @@ class Ledger:
                 found = found or set(newcomers.find(name, Match.WORD_ORDER)[1])
                 if len(found) == 1 and min(found).name not in known:
                     self._merge(min(found).name, self.rows.pop(name))
+                    self._label(min(found).name, self.versions.pop(name, {}))
         names = {_settings(assignment)["exercises"]: assignment.name for assignment, _ in filed.folders}
         for old in self.rules.keys() - names.values():
             if (new := names.get(self.rules[old]["exercises"])) and new not in self.rules:
@@ -330,6 +380,8 @@ class Ledger:
                 step = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key), lost.get(key))
                 rows[name], holds, why, kept = step
                 problems += [f"{learner.name}: {line}" for line in kept]
+                if old.has_former_rules and (rows[name].shown, rows[name].work) == (old.shown, old.work):
+                    rows[name] = records.replace(rows[name], has_former_rules=True)
                 if rows[name].shown != old.shown:
                     if paper.waived and paper.is_final:
                         why += f"; scaled from {paper.points:g} of {paper.of}, without {', '.join(paper.waived)}"
@@ -392,6 +444,7 @@ def _next(old: Row, paper: Paper, edits: str, lms: LmsMark | None, is_forced: bo
         is_kept=paper.change.points > 0 and (old.is_kept or (is_shown and bool(old.lms_conflict))),
         other_verdicts=_other_verdicts(paper),
         timeless=old.work_without_time,
+        has_former_rules=False,
     )
     why = _why(old, new, paper, edits)
     # A new line in changes.csv is the instructor's own word on this mark, unless something else has changed too.

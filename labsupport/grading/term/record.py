@@ -8,6 +8,7 @@ import functools
 import os
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
@@ -43,6 +44,14 @@ from labsupport.grading.term.selection import ALL, Selection
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import lesson_of
+
+
+class Shown(NamedTuple):
+    """The learner and the previewed mark that a form has shown for a line, and the versions that have its answer."""
+
+    learner: str
+    paper: Paper
+    answer: tuple[str, ...] = ()
 
 
 class Term:
@@ -167,27 +176,29 @@ class Term:
         self,
         changes: instructor.Adjustments,
         columns: Mapping[tuple[str, str], Collection[str]],
-        shown: Mapping[tuple[str, str], tuple[str, Paper]],
+        shown: Mapping[tuple[str, str], Shown],
     ) -> bool:
         """Let these columns of some lines count as newly written. Return whether that has changed the ledger.
 
         Args:
-            shown: The learner and the previewed mark that each line was written for. A new line is normally bound to
-                the work in the ledger, but an extension or a restored file can make a preview show other work.
+            shown: What each line was written for. A new line is normally bound to the work in the ledger, but an
+                extension or a restored file can make a preview show other work, and a page shows several answers.
         """
         decisions: dict[str, tuple[str, ...] | None] = {}
         for key, own in columns.items():
-            identities = changes.identities(key, own)
+            # Correcting a comment must not turn it into a comment on work that has arrived since.
+            identities = changes.identities(key, set(own) - {"comment"} if self.changes.has_comment(key) else own)
             decisions |= dict.fromkeys(identities)
             if identities and key in shown:
-                name, paper = shown[key]
-                versions = (paper.work, paper.counted)
+                name, paper, answer = shown[key]
+                versions = (paper.work, answer or paper.counted)
                 row = self.ledger.rows.get(name, {}).get(paper.lesson.name)
-                if not row or (row.work, row.counted) != versions:
+                has_choice = any(part.others for part in paper.parts or (paper,))
+                if has_choice or not row or (row.work, row.counted) != (paper.work, paper.counted):
                     pairs = zip(changes.identities(key, ["mark"]), versions, strict=True)
                     decisions |= {identity: bound for identity, bound in pairs if identity in identities}
         accepting = {key for key, own in columns.items() if "accept" in own}
-        conflicts = {(name, paper.lesson.name): paper.lms_conflict for name, paper in shown.values()}
+        conflicts = {(name, paper.lesson.name): paper.lms_conflict for name, paper, _ in shown.values()}
         accepted = {
             (owner.name, scope): conflicts.get((owner.name, scope), "")
             for scope in {scope for _, scope in accepting}
@@ -407,6 +418,8 @@ class Term:
         self._accepted = Selection("--accept", accept, filed.owners, names)
         removed = {key for text in self._to_remove for key in self._former_learners(text)}
         self.ledger.recall(filed, Selection("--reconfirm", self._options.reconfirm, filed.owners, names), removed)
+        regraded = self.in_focus if self._options.regrade else ()
+        self.ledger.recall_versions(filed, [one.id for one in self._downloads], regraded)
 
     def _with_tables(self, filed: Filed) -> Filed:
         """Read the tables of marks that exist so far, and add the assignments with tables to `filed`."""

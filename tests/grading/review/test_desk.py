@@ -119,7 +119,10 @@ def test_a_reason_from_the_grader_is_shown_with_its_evidence(grade, monkeypatch)
 def test_a_mark_can_be_given_again_for_a_resubmission(grade):
     review = Review(grade(FILES).out)
     review.decide("bo", {"mark-00.1": "1"})
-    assert "bo" not in grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER", version=1)}).points
+    assert "bo" not in grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER_AGAIN")}).points
+    undo = review.decide("bo", {"mark-00.1 v2": "1.5"}).undo
+    assert review.desk.papers["00"]["bo"].points == 4.5
+    review.post("undo", {"undo": undo})
     review.decide("bo", {})
     assert grade().points["bo"] == 4
 
@@ -164,7 +167,7 @@ def test_a_failed_save_does_not_confirm_a_resubmission(grade, monkeypatch):
 
     review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
     review.decide("bo", {"mark-00.1": "1"})
-    grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER", version=1)})
+    grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER_AGAIN")})
     monkeypatch.setattr(review.desk, "_apply", fail)
     with pytest.raises(LearnerError, match="cannot be read"):
         review.decide("bo", {})
@@ -192,7 +195,7 @@ def test_a_mark_raises_the_version_that_an_extension_has_made_the_best(grade):
     grade({f"bo/{FIRST}": downloads.UNTOUCHED}, "--submitted", "2024-03-01", policy=policy)
     review = Review(grade({f"bo/{FIRST}": PARTLY}, "--submitted", "2024-03-02").out)
     review.decide("bo", {"due": "2 days"})
-    review.decide("bo", {"mark-00.1": "1"})
+    review.decide("bo", {"mark-00.1 v2": "1"})
     assert grade().points == {"bo": 4}
 
 

@@ -58,7 +58,9 @@ def test_no_earlier_decision_caps_later_work(grade, seed):
             else:
                 choices = {f"earlier-{number}": "drop" for number in range(len(paper.lapsed))}
                 review.decide(name, choices | {"confirmed": "on"})
-            review.decide(name, rng.choice(DECISIONS))
+            [counted] = [one for one in items.Item(review.desk, name, "00").answers_to("00.1") if one.counts]
+            typed = {field.replace("00.1", counted.scope): text for field, text in rng.choice(DECISIONS).items()}
+            review.decide(name, typed)
         shown = review.papers()
         done = grade()
         assert shown == {(one.name, "00"): one.papers[0].as_json() for one in done.results.learners}
@@ -74,13 +76,15 @@ def test_a_corrected_resubmission_earns_its_points_without_a_question(grade, run
         grade()
     still_wrong = notebook(first_answer="WRONG_ANSWER", version=1)
     for done in (grade({attempt("bo", 9): RIGHT, attempt("bo", 9, "b"): still_wrong}, *flags), grade()):
-        assert (done.points, done.status, done.results.learners[0].papers[0].comments) == ({"bo": 5}, 0, [])
+        assert (done.points, done.status) == ({"bo": 5}, 0)
+        [earlier] = done.results.learners[0].papers[0].comments
+        assert earlier.startswith("00.1: On ") and earlier.endswith(": Nearly")
     form = review.form("bo")
-    assert (form["mark-00.1"], form["comment-00.1"]) == ("", "")
+    assert (form["mark-00.1"], form["comment-00.1"], form["mark-00.1 v2"]) == ("1", "Nearly", "")
     assert review.post("mark", form).message == "Nothing was changed."
-    review.decide("bo", {"comment-00.1": "Well done"})
+    review.decide("bo", {"comment-00.1 v2": "Well done"})
     [paper] = grade().results.learners[0].papers
-    assert (paper.points, paper.comments) == (5, ["00.1: Well done"])
+    assert (paper.points, paper.comments) == (5, [earlier.replace("00.1: ", "00.1: Well done; ")])
 
 
 def test_credit_outlasts_a_correction_that_is_too_late_to_count(grade):
@@ -95,9 +99,9 @@ def test_credit_for_an_unreadable_file_does_not_cap_the_notebook(grade):
 
 
 def test_credit_for_a_discarded_version_does_not_cap_the_other(grade):
-    files = {attempt("bo"): PARTLY, attempt("bo", 15): RIGHT}
-    review = Review(grade(files, policy=DAILY).out)
+    review = Review(grade({attempt("bo"): PARTLY}, policy=DAILY).out)
     review.decide("bo", {"mark-00.1": "1"})
+    grade({attempt("bo", 15): RIGHT})
     assert "no longer counts" in grade(None, "--remove", attempt("bo")).printed
     assert press_enter(review, "bo").open
     review.decide("bo", {"earlier-0": "drop"})
@@ -117,7 +121,7 @@ def test_credit_for_a_discarded_version_does_not_cap_the_other(grade):
 )
 def test_only_a_choice_carries_a_deduction_or_added_points_to_better_work(grade, old, line, kept):
     grade({f"bo/{FIRST}": old}, lines=line)
-    review = Review(grade({f"bo/{FIRST}": notebook(version=1)}).out)
+    review = Review(grade({f"bo/{FIRST}": notebook(first_answer="REWRITTEN")}).out)
     assert press_enter(review, "bo").open
     assert "Copied" in review.page("mark", learner="bo", assignment="00")
     undo = review.decide("bo", {"earlier-0": "drop"}).undo
