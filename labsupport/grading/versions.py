@@ -37,7 +37,7 @@ def compared(
 
 def _contents(notebook: Notebook, answer: Assembled, mark: Mark) -> Hashable:
     """Return a value that is equal for two answers only if everything that the review shows of them is the same."""
-    is_only_in_file = not answer.code and mark.verdict.outcome is not Outcome.NOT_STARTED
+    is_only_in_file = not (answer.code or mark.written) and mark.verdict.outcome is not Outcome.NOT_STARTED
     if is_only_in_file or answer.code.endswith(written.CUT):
         return notebook.hand_in.work
     attempts = (answer.code, *(one.code for one in answer.alternatives))

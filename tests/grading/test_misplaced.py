@@ -193,6 +193,22 @@ def test_the_review_shows_the_cell_of_a_resubmission_that_does_not_count_yet(cou
         assert MINE in request(f"{url}mark?learner=ada&assignment=60")[1]
 
 
+@pytest.mark.parametrize("own", [[], [edit("why", "See my calculation.")]], ids=["blank", "filled in"])
+def test_a_resubmission_is_asked_about_only_if_an_added_cell_differs(course, tmp_path, own):
+    submit(tmp_path, course, {"ada": [*own, insert(code("first_try = 1"), "why")]})
+    grade(tmp_path, course, status=1)
+    with served(tmp_path / "out") as (url, _):
+        form = fields(request(f"{url}mark?learner=ada&assignment=60")[1])
+        assert request(f"{url}mark", form | {"mark-60.2": "1", "mark-60.3": "0", "mark-60.4": "0"})[0] == 200
+    submit(tmp_path, course, {"ada": [*own, insert(code("first_try = 1"), "why"), insert(code(""), "why")]})
+    assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1
+    submit(tmp_path, course, {"ada": [*own, insert(code("second_try = 2"), "why")]})
+    grade(tmp_path, course, status=1)
+    with served(tmp_path / "out") as (url, _):
+        page = request(f"{url}mark?learner=ada&assignment=60")[1]
+    assert "first_try" in page and "second_try" in page
+
+
 def test_the_learners_page_shows_the_answer_as_the_review_does(course, tmp_path):
     active = '<script>alert(1)</script> <img src="http://127.0.0.1:1/a"> ![b](http://127.0.0.1:1/b) [c](/c)'
     drawing = nbformat.from_dict(pasted(picture("navy")))
