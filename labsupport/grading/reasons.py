@@ -54,9 +54,7 @@ PHRASES = {
     ),
     "apply_again": Phrase("to apply it again, pass --reconfirm {selector}", "decide again"),
     "add_line": Phrase("add a line for", "enter a mark for"),
-    "mark_version": Phrase(
-        "add a line with its mark and {version} in the column version, or use the review", "mark it"
-    ),
+    "mark_version": Phrase("; mark it in the review, or in a line with {version} in the column version", "", ""),
     "changes": Phrase("changes.csv", "a decision"),
     "a_line": Phrase("a line of changes.csv", "a decision"),
     "withdraw": Phrase("delete or change that line", "undo that"),
@@ -110,9 +108,7 @@ class Kind(enum.Enum):
         "confirm the mark for {name} to waive that, or {add_line} {exercises} to count it"
     )
     OTHER_VERSION = "{file}, another version, might earn more points: {reason}"
-    UNREAD_VERSION = (
-        "version {version} might earn more points, but its answer to {exercise} has no mark; {mark_version}"
-    )
+    UNREAD_VERSION = "version {version} might earn more points, but its answer to {exercise} has no mark{mark_version}"
     TOO_MANY_VERSIONS = (
         "submitted {count} different notebooks for lesson {lesson}, and only {limit} are graded; "
         "discard those that should not count{with_remove}"

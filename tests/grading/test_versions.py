@@ -97,6 +97,23 @@ def test_a_mark_covers_the_same_answer_in_each_version_with_that_versions_penalt
     assert term.grade(Version("ann", 10, "right", FULL, has_scratch=True))["ann"].open
 
 
+def test_a_changed_mark_stays_with_its_answer_if_the_version_that_counts_has_its_own_line(term):
+    term.grade(Version("ann", 9, prose=THIN), lines="ann,60.2,,1")
+    term.grade(Version("ann", 12, prose=FULL))
+    assert term.grade(lines="ann,60.2,,1\nann,60.2,v2,3")["ann"].points == 4
+    paper = term.grade(lines="ann,60.2,,2.5\nann,60.2,v2,3")["ann"]
+    assert (paper.points, paper.late, paper.open) == (4.5, False, [])
+
+
+@pytest.mark.parametrize("line", ["ann,60.1,,1", "ann,60.1,v1,1"])
+def test_credit_for_one_answer_settles_no_other_that_could_not_be_judged(term, monkeypatch, line):
+    monkeypatch.setitem(CODE, "unjudged", "def majority(n):\n    return NO_VERDICT")
+    term.grade(Version("ann", 9, "wrong"), Version("ann", 10, "unjudged"))
+    assert "(v2), another version, might earn more points" in term.grade(lines=line)["ann"].open[0]
+    paper = term.decide({"mark-60.1 v2": "2"})
+    assert (paper.points, paper.open) == (2, [])
+
+
 def test_a_label_is_never_used_again(term):
     late = Version("ann", 11, prose=FULL)
     term.grade(Version("ann", 9), late, lines="ann,60.2,v2,3")

@@ -412,11 +412,23 @@ class Adjustments:
         """Return the line that gives each version its mark. One that names the version comes first."""
         with_mark = [key for key in keys if self._found[key].mark is not None]
         with_mark.sort(key=lambda key: not split_scope(key[1])[1])
-        subjects = {key: self._subject(key, work) for key in with_mark}
+        subjects: dict[Key, set[str]] = {}
+        for key in with_mark:
+            # A changed mark moves to the version that counts, unless that version has a line of its own.
+            has_own_line = any(work.counted & work.reach(own) for own in subjects.values())
+            former = self._former_subject(key) if has_own_line else frozenset()
+            subjects[key] = self._subject(key, work._replace(counted=former) if former else work)
         found: dict[str, Key] = {}
         for key, versions in [*subjects.items(), *((key, work.reach(own)) for key, own in subjects.items())]:
             found = dict.fromkeys(versions, key) | found
         return found
+
+    def _former_subject(self, key: Key) -> frozenset[str]:
+        """Return the versions that a line was about before its mark was changed, or nothing if it was not changed."""
+        if self._keys(key).on_version in self.bound:
+            return frozenset()
+        start = json.dumps([*key, "version"]).removesuffix("]")
+        return next((frozenset(work) for one, work in self.bound.items() if one.startswith(start)), frozenset())
 
     def _applied(self, key: Key, work: Work, marked_by: Mapping[str, Key]) -> Adjustment:
         """Return the part of one line that applies to `work`."""
