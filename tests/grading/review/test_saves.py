@@ -9,13 +9,14 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.grading.intake.changes_table import ChangesTable
-from labsupport.grading.policy.rules import Policy
-from labsupport.grading.review import forms, items
+from labsupport.grading.review import forms, groups, items
 from labsupport.grading.term import reviewed
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, notebook
+from tests.grading.resubmitting import FULL, THIN, Version
 from tests.grading.review.serving import Review, fields
 from tests.grading.test_decisions import attempt
 from tests.grading.test_term import DAILY
+from tests.grading.test_versions import course, term  # noqa: F401 - These are fixtures.
 
 pytestmark = pytest.mark.usefixtures("small_course")
 NAMES = ("ada", "bo", "cy")
@@ -26,7 +27,8 @@ FIELDS |= {name: ("00", name) for name in ("points", "due", "comment")}
 
 def values(review):
     """Return the values in changes.csv by learner, scope and column."""
-    lines = ChangesTable(review.desk.out / "changes.csv", Policy()).lines
+    with review.desk.current():
+        lines = ChangesTable(review.desk.out / "changes.csv", review.desk.term.policy).lines
     return {(*key, column): text for key, cells in lines.items() for column, text in cells.items()}
 
 
@@ -107,6 +109,60 @@ def test_generated_saves_undos_and_overwrites(grade, seed):
             assert values(review) == stale | vanished
             assert not any(map(queue, assistants))
             in_spreadsheet = table.read_bytes()
+
+
+def by_answer(review):
+    """Return the mark and the comment that the forms show for each learner's different answers."""
+    found = {}
+    with review.desk.current():
+        for name in review.desk.papers["hw"]:
+            item = items.Item(review.desk, name, "hw")
+            for one in item.answers:
+                found[name, one.mark.exercise.id, one.work] = groups.Answer(item, one).decision
+    return found
+
+
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed > 1 else ()) for seed in range(12)])
+def test_generated_saves_reach_only_the_selected_answers_of_resubmissions(term, seed):  # noqa: F811
+    rng = random.Random(seed)
+    table = term.out / "changes.csv"
+    for day in (9, 10, 11):
+        term.grade(*(Version(name, day, rng.choice(["right", "wrong"]), rng.choice([THIN, FULL])) for name in NAMES))
+        review = term.review()
+        for step in range(8):
+            before = (by_answer(review), values(review), review.papers())
+            contents = table.read_bytes()
+            exercise = rng.choice(["60.1", "60.2"])
+            group = rng.choice(groups.of_exercise(review.desk, "hw", exercise))
+            ticked = rng.sample(group.answers, rng.randint(1, len(group.answers)))
+            form = {"assignment": "hw", "exercise": exercise, "group": group.name}
+            form |= {f"answer-{one.item.stamp(one.scope)}": "on" for one in ticked}
+            keys = [(one.item.owner.name, exercise, one.given.work) for one in ticked]
+            expected = dict(before[0])
+            if before[1] and rng.random() < 0.2:
+                value = rng.choice(sorted(before[1]))
+                saved = remove(review, *value)
+                assert values(review) == {key: text for key, text in before[1].items() if key != value}
+                for key, shown in by_answer(review).items():
+                    assert all(now in ("", was) for now, was in zip(shown, expected[key], strict=True))
+            elif any(expected[key][0] for key in keys) and rng.random() < 0.4:
+                saved = review.post("unmark", form)
+                assert by_answer(review) == expected | {key: ("", expected[key][1]) for key in keys}
+            else:
+                mark, comment = rng.choice(["", "0", "1", "2"]), rng.choice(["", f"note {day}.{step}"])
+                saved = review.post("exercise", form | {"mark": mark, "comment": comment})
+                for key in keys:
+                    expected[key] = (mark or expected[key][0], f"{expected[key][1]}\n{comment}".strip())
+                assert by_answer(review) == expected
+            after = (by_answer(review), values(review), review.papers())
+            if saved.undo and rng.random() < 0.4:
+                redo = review.post("undo", {"undo": saved.undo}).undo
+                assert (by_answer(review), values(review), review.papers()) == before
+                review.post("undo", {"undo": redo})
+            elif after[1].items() > before[1].items() and rng.random() < 0.4:
+                table.write_bytes(contents)
+                review.post("recover", fields(review.page("queue")))
+            assert (by_answer(review), values(review), review.papers()) == after
 
 
 def test_a_groups_comment_is_added_once_and_replaces_only_the_one_that_was_shown(grade):
@@ -231,3 +287,14 @@ def test_a_switch_of_versions_is_not_reported_as_a_new_verdict(grade):
     grade({attempt("bo"): PARTLY, attempt("bo", 15): RIGHT}, policy=DAILY)
     [change] = grade(lines="bo,00,,,,,10 days").results.changes
     assert change.why.startswith("another version counts; ")
+
+
+def test_restoring_a_mark_replaces_no_newer_one_for_the_same_answer(term):  # noqa: F811
+    term.grade(Version("ann", 9, prose=THIN))
+    term.decide({"mark-60.2": "1"})
+    term.grade(Version("ann", 15, prose=FULL), lines="")
+    assert term.decide({"mark-60.2 v1": "2"}).open
+    review = term.review()
+    review.post("recover", review.form("ann", "hw"))
+    paper = term.grade()["ann"]
+    assert (paper.points, paper.open) == (4, [])
