@@ -441,6 +441,8 @@ class Adjustments:
             change = self._with_comment(key, self._on_work(key, work, marked_by), work)
             lines += change.lines
             rulings += change.rulings
+            if self.remark(key) in self.bound:
+                change = dataclasses.replace(change, is_remark=True)
         if change.submitted and change.late is not False and work.untimed:
             # The time of a late resubmission must not make the learner's earlier work late too.
             work = work._replace(present=work.untimed)
@@ -556,6 +558,15 @@ class Adjustments:
         ]
         return _Identities(*(json.dumps([*key, *decision]) for decision in decisions))
 
+    def remark(self, key: Key) -> str:
+        """Return the key in `bound` which says that a line's comment is left from another decision, and is none."""
+        return json.dumps([*key, "remark", self._found[key].comment])
+
+    def is_comment_decisive(self, key: Key) -> bool:
+        """Return whether a line would settle a question by its comment alone."""
+        change = self._found.get(key, NO_CHANGE)
+        return bool(change) and not (change.award or change.confirmed or change.excused)
+
     def has_comment(self, key: Key) -> bool:
         """Return whether the table has this line, with a comment."""
         return bool(self._found.get(key, NO_CHANGE).comment)
@@ -567,7 +578,7 @@ class Adjustments:
         on_points, on_time, on_version, on_comment = self._keys(key)
         held = {"mark": [on_points, on_version], "points": [on_points], "late": [on_time], "submitted": [on_time]}
         if not (self._found[key].award or self._found[key].confirmed):
-            held["comment"] = [on_points, on_comment]
+            held["comment"] = [on_points, on_comment, self.remark(key)]
         return [identity for column in columns for identity in held.get(column, ())]
 
     def extended(self, lapsed: Lapsed, work: Iterable[str], counted: Iterable[str]) -> dict[str, tuple[str, ...]]:
@@ -589,6 +600,8 @@ class Adjustments:
         for line, change in self._found.items():
             keys = self._keys(line)
             in_use = [key for key in keys if key in known and (change.comment or key != keys.on_comment)]
+            if change.comment and self.remark(line) in known:
+                in_use.append(self.remark(line))
             found |= {key: tuple(sorted(known[key])) for key in in_use}
         return found
 

@@ -238,6 +238,9 @@ class Desk:
             # A decision's identity includes its values, so the rest of the line would count as newly written.
             before, after = (one.identities(key, ("mark", "late")) for one in (self.term.changes, changes))
             found |= {new: present.get(old) for old, new in zip(before, after, strict=False) if new != old}
+            # Otherwise, removing the mark from a doubtful answer would let its comment make a 0 final.
+            if changes.is_comment_decisive(key) and not self.term.changes.is_comment_decisive(key):
+                found[changes.remark(key)] = ()
         return found
 
     def save(

@@ -6,6 +6,8 @@
     record/classes/     copies of the class lists (`class_lists`)
     record/ledger.json  the last marks, their history, and the work that each decision was made for (`ledger`);
                         the rows that went to Canvas (`reports.imports`)
+    record/reviewed.json
+                        the values that the review has written into changes.csv (`reviewed`)
     journal.jsonl       the verdicts (`grading.journal`)
     format-N/           the marks that an earlier release computed (`earlier`)
 

@@ -11,7 +11,7 @@ from labsupport.errors import LearnerError
 from labsupport.grading.intake.changes_table import ChangesTable
 from labsupport.grading.review import forms, groups, items
 from labsupport.grading.term import reviewed
-from tests.grading.downloads import FIRST, PARTLY, RIGHT, notebook
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNJUDGED, notebook
 from tests.grading.resubmitting import FULL, THIN, Version
 from tests.grading.review.serving import Review, fields
 from tests.grading.test_decisions import attempt
@@ -188,6 +188,27 @@ def test_the_rest_of_a_line_stays_with_its_work_when_a_value_is_removed(grade):
     points = grade({attempt("bo", 15): RIGHT}).points
     remove(review, "bo", "00", "submitted")
     assert grade().points == points == {"bo": 3}
+
+
+@pytest.mark.parametrize(
+    ("typed", "value"),
+    [
+        ({"mark-00.1": "2", "comment-00.1": "Fine"}, ("00.1", "mark")),
+        ({"due": "1 day", "comment": "Fine"}, ("00", "due")),
+        ({"confirmed": "on", "comment": "Fine"}, ("00", "points")),
+    ],
+)
+def test_a_comment_that_a_removal_leaves_settles_no_doubtful_answer(grade, typed, value):
+    review = Review(grade({f"bo/{FIRST}": UNJUDGED}).out)
+    review.decide("bo", typed)
+    before = review.papers()
+    review.post("undo", {"undo": remove(review, "bo", *value).undo})
+    assert review.papers() == before
+    remove(review, "bo", *value)
+    for done in (grade(), grade()):
+        assert not done.points and "Fine" in done.results.learners[0].papers[0].comments[0]
+    review.decide("bo", {"comment-00.1": "No points for this"})
+    assert grade().points == {"bo": 3}
 
 
 def test_the_confirmation_says_what_an_undo_means_for_an_exported_mark(grade):
