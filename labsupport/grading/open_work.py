@@ -10,7 +10,7 @@ from labsupport.errors import LearnerError
 from labsupport.grading import collect, grade, migration
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.gradebook import Filed
-from labsupport.grading.intake import instructor
+from labsupport.grading.intake import instructor, table_text
 from labsupport.grading.intake.names import printable
 from labsupport.grading.options import Options
 from labsupport.grading.policy.file import FILE_NAME, PolicyFile
@@ -74,7 +74,7 @@ def _extensions(
         return  # It is not the policy of a results folder.
     out = term_file.parent
     table = out / policy.changes if policy.changes else None
-    changes = instructor.read_changes(out, table, policy, catalogue.assignable())
+    changes = instructor.read_changes(out, table, policy, catalogue.assignable(), table_text.Spellings(out))
     folders = {one.name: own for one, own in _filed(out).folders} if (out / ledger.FILE_NAME).is_file() else {}
     for one in chosen:
         for name, extension in changes.extensions({"", one.name, *one.parts, *map(catalogue.name_of, one.parts)}):

@@ -30,7 +30,8 @@ from labsupport.files import write_atomically
 from labsupport.grading import renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.intake import advice, linking
+from labsupport.grading.intake import advice, linking, submissions
+from labsupport.grading.intake.backed_up import OWN_VERSIONS
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.reader import Reader
@@ -79,11 +80,11 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         root = root.parent  # The folder may be a package, whose name the imports need.
     files = {path.relative_to(root).as_posix(): path.read_bytes() for path in paths}
     with disk_errors_explained("writing the submission", target):
-        write_atomically(target, _zipped(files))
+        write_atomically(target, _zipped(_as_one_learners(files, packed)))
     print(f"Wrote {target} with:", *map(printable, files), sep="\n  ")
     for path, why in left_out.items():
         if path not in paths:  # A notebook can hold several tasks of the tour.
-            print(f"Left out {printable(os.path.relpath(path, root))}, because {why}.")
+            print(f"Left out {printable(os.path.relpath(path))}, because {why}.")
     archive = _read(reader, [target])
     saved_at = {name: (root / name).stat().st_mtime for name in files}
     is_ready = _report(list(groups.values()), archive, saved_at)
@@ -141,10 +142,11 @@ def _select(
         folders = [locations.working_folder()]
         own_lessons = catalogue.extra_checks()
         places = [folders[0] / "lessons", *([own_lessons.parent] if own_lessons else [])]
+        elsewhere = [path for path in renamed.own_files(folders[0]) if path.suffix == ".ipynb"]
         for one in own.values():
             pristine = learners_pristine(one)
             for place in places:
-                selection = renamed.notebooks_of(pristine, place)
+                selection = renamed.notebooks_of(pristine, place, elsewhere)
                 chosen += selection.notebooks
                 left_out |= selection.left_out
                 if selection.notebooks:
@@ -228,6 +230,15 @@ def _require_replaceable(target: Path) -> None:
             raise LearnerError(f"{target} exists, and `pack` did not write it.", do="choose another name with --out")
 
 
+def _as_one_learners(files: Mapping[str, bytes], lessons: Sequence[Lesson]) -> Mapping[str, bytes]:
+    """Move the files into `OWN_VERSIONS` if the grader could take the names of some copies for different learners."""
+    paths = [name.split("/") for name in files if name.endswith(".ipynb")]
+    stems = [Path(lesson.notebook).name for lesson in lessons]
+    if all(len(submissions.people_in(paths, stems, nested)) < 2 for nested in (False, True)):
+        return files
+    return {f"{OWN_VERSIONS}/{name}": data for name, data in files.items()}
+
+
 def _zipped(files: Mapping[str, bytes]) -> bytes:
     """Return a zip file whose bytes depend only on `files`, so that packing the same work twice changes nothing."""
     buffer = io.BytesIO()
@@ -246,7 +257,10 @@ def _report(
     Args:
         saved_at: When each file in the archive was last saved.
     """
-    linked = list(linking.link(archive))
+    linked = []
+    for work in linking.link(archive):
+        path = work.parsed.path.removeprefix(f"{OWN_VERSIONS}/")  # The learner knows their files without that folder.
+        linked.append(work._replace(parsed=dataclasses.replace(work.parsed, path=path)))
     is_ready = True
     for lessons in sorted(groups, key=lambda group: catalogue.position(group[0].number)):
         is_ready &= _warn(_list_answers(lessons, linked, saved_at))

@@ -13,6 +13,7 @@ from labsupport import cli, environment, locations
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers
 from tests import given
+from tests.grading import downloads
 from tests.notebook_tests.learner import outcomes, run
 from tests.workspace.editions import edit, sources
 
@@ -103,13 +104,34 @@ def test_pack_refuses_to_call_answers_in_two_copies_ready(lessons, capsys):
     assert pack(capsys)[0] == 0
 
 
+@pytest.mark.parametrize("others", [{}, {"Jo Roe.ipynb": downloads.RIGHT}])
+def test_the_names_of_packed_copies_are_not_taken_for_learners(lessons, capsys, tmp_path, others):
+    solved = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])
+    save_version(lessons, "majority.ipynb", 1, **{"x-00-1": solved["x-00-1"]})
+    save_version(lessons, "working.ipynb", 2, **{cell: solved[cell] for cell in ("x-00-1", "x-00-2")})
+    status, printed = pack(capsys)
+    assert status == 0 and "In working.ipynb" in printed
+    done = downloads.run(tmp_path / "term", {"Jane Doe.zip": (tmp_path / "work.zip").read_bytes()} | others)
+    assert done.points == dict.fromkeys(["Jane Doe", *(["Jo Roe"] if others else [])], 5)
+
+
+def test_a_copy_outside_lessons_is_named_and_one_with_another_module_is_packed(lessons, capsys):
+    answer = "import config\n" + sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"] + "\n    a = config.A"
+    for number, folder in enumerate((".", "try 2", "../my work")):
+        (lessons / folder).mkdir(exist_ok=True)
+        (lessons / folder / "config.py").write_text(f"A = {number}")
+        save_version(lessons, f"{folder}/{NOTEBOOKS['00.1']}", number, **{"x-00-1": answer})
+    _, printed = pack(capsys)
+    assert "lessons/try 2/config.py" in printed and f"Left out my work/{NOTEBOOKS['00.1']}" in printed
+
+
 def test_pack_takes_the_newest_copies_that_the_grader_reads_and_names_the_rest(lessons, capsys):
     right = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"]
     for number in range(11):
         save_version(lessons, f"v{number}.ipynb", number, **{"x-00-1": f"{right}\n    attempt = {number}"})
     status, printed = pack(capsys)
     assert packed("00") == {NOTEBOOKS["00.1"], *(f"v{number}.ipynb" for number in range(2, 11))}
-    assert status == 0 and "Left out v0.ipynb" in printed and "Left out v1.ipynb" in printed
+    assert status == 0 and "Left out lessons/v0.ipynb" in printed and "Left out lessons/v1.ipynb" in printed
 
 
 @pytest.mark.parametrize("is_newest", [False, True])

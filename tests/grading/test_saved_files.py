@@ -105,8 +105,33 @@ def test_the_tables_of_an_earlier_folder_keep_their_names(grade, tmp_path, encod
     marks = (out / "marks.csv").read_bytes()
 
     assert grade().points == grade().points == before == dict.fromkeys(as_read, 31)
-    assert marks in [path.read_bytes() for path in out.rglob("marks.csv")]
-    assert ((out / "marks.csv").read_bytes() == marks) == (encoding == "cp1252")
+    assert (out / "marks.csv").read_bytes() == marks
+    save_exam(out, [*NAMES[encoding], "Jo Roe"], encoding)
+    assert grade().points == dict.fromkeys([*as_read, "Jo Roe"], 31)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_a_short_table_is_read_as_the_class_list_spells_its_names(grade, tmp_path, seed):
+    draw = random.Random(seed)
+    encoding = [*NAMES][seed % 4]
+    everybody = NAMES[encoding] + (["Inès Fournier", "Niccolò Fabbri", "Raúl Núñez"] if encoding == "cp1252" else [])
+    name = draw.choice(everybody[-3:])
+    save_exam(tmp_path / "out", [name], encoding)
+    (tmp_path / "out/class.csv").write_text(table("learner", [[one] for one in everybody]), "utf-8")
+    assert grade().points[name] == 31
+
+
+def test_a_line_in_another_encoding_is_refused_unless_an_earlier_release_has_read_it(grade, tmp_path):
+    out = tmp_path / "out"
+    names = NAMES["cp1252"]
+    save_exam(out, names, "utf-8")
+    grade()
+    mixed = table("learner,lesson,points", [[name, "exam", 1] for name in names[1:]]).encode()
+    (out / "changes.csv").write_bytes(mixed + f"{names[0]},exam,1\r\n".encode("cp1252"))
+    with pytest.raises(LearnerError, match="nor text in one encoding"):
+        grade()
+    as_format_6(out)
+    assert grade().points == dict.fromkeys(names, 31)
 
 
 def test_only_the_tables_for_people_have_a_byte_order_mark(grade):
@@ -137,6 +162,16 @@ def test_a_formatted_empty_cell_adds_nothing_and_rows_below_a_gap_keep_their_lin
     assert [(row.line, row.cell(2)) for row in instructor.read_table(path).rows] == [(2, "1"), (900, "3"), (901, "4")]
 
 
+def test_a_line_is_added_to_a_workbook_with_merged_cells_below_its_table(tmp_path):
+    path = save_workbook(tmp_path / "changes.xlsx", {1: ["learner", "lesson", "points"], 2: ["Ann", "00", 1]})
+    book = openpyxl.load_workbook(path)
+    book.active.merge_cells("A3:D6")
+    book.save(path)
+    read = instructor.read_table(path)
+    path.write_bytes(spreadsheets.rewritten(path, read, list(read.header), {}, [["Bob", "00", "2"]]))
+    assert [row.cell(2) for row in instructor.read_table(path).rows] == ["1", "2"]
+
+
 def test_a_table_beyond_the_limits_is_refused_with_the_cause(tmp_path, monkeypatch):
     monkeypatch.setattr(workbooks, "MAX_CELLS", 20_000)
     wide = save_workbook(tmp_path / "wide.xlsx", {1: ["learner"], 2: ["Ann"]}, ["XFD1", "XFD2"])
@@ -152,7 +187,8 @@ def test_a_table_beyond_the_limits_is_refused_with_the_cause(tmp_path, monkeypat
 
 
 def course_folder(current, backups):
-    files = {f"course/backups/2027-01-11_1015{n:02}/lessons/{FIRST}": data for n, data in enumerate(backups)}
+    names = [FIRST.replace(".", label) for label in (".", ".later.", ".before-conflict.")]
+    files = {f"course/backups/2027-01-11_1015{n:02}/lessons/{names[n % 3]}": data for n, data in enumerate(backups)}
     return files | ({f"course/lessons/{FIRST}": current} if current else {})
 
 
@@ -174,6 +210,13 @@ def test_a_backup_names_nobody_and_counts_only_as_the_only_copy(grade, seed):
     done = grade(files | others, "--assignment", "00")
     assert done.points == {"Jane Doe": 3 if current is PARTLY else 5} | ({"Jo Roe": 5} if others else {})
     assert current is not PARTLY or not done.results.warnings
+
+
+def test_a_backup_with_the_only_answer_to_one_exercise_counts(grade):
+    begun_again = json.loads(RIGHT)
+    begun_again["cells"] = begun_again["cells"][:2]
+    files = course_folder(json.dumps(begun_again).encode(), [RIGHT])
+    assert grade({"Jane Doe.zip": zipped(files)}).points == {"Jane Doe": 5}
 
 
 def test_backups_do_not_use_up_the_limit_of_notebooks(grade):

@@ -1,6 +1,6 @@
 """Tell the copies that ``update`` keeps in backups/ from a learner's work, if a whole course folder is submitted.
 
-Their dated folders name no learner, and a copy counts only if nothing outside them answers its lesson.
+Nothing in their dated folders names a learner, and a copy counts only if it has the only answer to an exercise.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ from labsupport.publish import backups
 
 # This matches the folders of `backups.new_directory`. Some zip programs separate folders with backslashes.
 DATED_FOLDER = re.compile(rf"((?:^|[/\\]){backups.FOLDER})[/\\]\d{{4}}-\d\d-\d\d_\d{{6}}(?:-\d+)?(?=[/\\])")
+# No name below a folder with this name is a learner's. `pack` uses it for copies whose names look like people.
+OWN_VERSIONS = "own_versions"
 
 
 class Located(Protocol):
@@ -36,27 +38,32 @@ def is_backup(*parts: str) -> bool:
 
 
 def undated(path: str) -> str:
-    """Return a path without its dated folders, which would look like the names of different learners."""
-    return DATED_FOLDER.sub(r"\1", path)
+    """Return a path with `OWN_VERSIONS` in the place of its dated folders, which would look like learners."""
+    return DATED_FOLDER.sub(rf"\1/{OWN_VERSIONS}", path)
 
 
-def has_answer(notebook: ParsedNotebook) -> bool:
-    """Return whether a notebook answers one of its exercises."""
-    return any(answer.has_work for answer in notebook.exercises)
+def answered(notebook: ParsedNotebook) -> set[str]:
+    """Return the IDs of the exercises that a notebook answers."""
+    return {answer.exercise for answer in notebook.exercises if answer.has_work}
 
 
 def without_spares(submitted: Mapping[File, FileContents]) -> dict[File, FileContents]:
-    """Return one learner's files without the backups, readable or not, of lessons that another file answers."""
-    answered = set()
+    """Return one learner's files without the backups that add no answer, or are damaged beside an answered lesson."""
+    exercises: set[str] = set()
+    lessons: set[str] = set()
     for file, contents in submitted.items():
-        own = [one for one in contents.notebooks if not is_backup(file.member or file.path, one.path)]
-        answered |= {one.lesson for one in own if has_answer(one)}
+        for notebook in contents.notebooks:
+            if answered(notebook) and not is_backup(file.member or file.path, notebook.path):
+                exercises |= answered(notebook)
+                lessons |= {notebook.lesson, ""}  # A damaged backup may not show its lesson.
     kept = {}
     for file, contents in submitted.items():
         outer = file.member or file.path
-        notebooks = [one for one in contents.notebooks if not (one.lesson in answered and is_backup(outer, one.path))]
-        # `update` also backs up a notebook that is too damaged to show its lesson.
-        settled = answered | {""} if answered else answered
-        refused = [one for one in contents.refused if not (one.lesson in settled and is_backup(outer, one.name))]
+        notebooks = []
+        for notebook in contents.notebooks:
+            is_covered = notebook.lesson in lessons and answered(notebook) <= exercises
+            if not (is_covered and is_backup(outer, notebook.path)):
+                notebooks.append(notebook)
+        refused = [one for one in contents.refused if not (one.lesson in lessons and is_backup(outer, one.name))]
         kept[file] = dataclasses.replace(contents, notebooks=tuple(notebooks), refused=tuple(refused))
     return kept

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.grading.intake import instructor, spreadsheets
+from labsupport.grading.intake.table_text import NO_SPELLINGS, Spellings
 from labsupport.grading.policy.rules import Policy
 
 Key = instructor.Key
@@ -25,9 +26,9 @@ class ChangesTable:
         lines: The decisions in the order of the file.
     """
 
-    def __init__(self, path: Path, policy: Policy) -> None:
+    def __init__(self, path: Path, policy: Policy, known: Spellings = NO_SPELLINGS) -> None:
         self.path = path
-        self._table = instructor.read_table(path)
+        self._table = instructor.read_table(path, known)
         self._columns = instructor.columns_of(path, self._table)
         self._rows: dict[Key, list[spreadsheets.Row]] = collections.defaultdict(list)
         self._rejoined: dict[int, list[str]] = {}

@@ -42,6 +42,7 @@ from labsupport.grading.intake.names import Match, NameIndex, letters, printable
 from labsupport.grading.intake.people import Addressees
 from labsupport.grading.intake.spreadsheets import Row, Table
 from labsupport.grading.intake.submissions import HandIn, Owner, by_key, index_of
+from labsupport.grading.intake.table_text import NO_SPELLINGS, Spellings
 from labsupport.grading.policy.rules import Policy
 from labsupport.lessons import catalogue, omissions
 
@@ -629,7 +630,11 @@ class Adjustments:
 
 
 def read_changes(
-    folder: Path, named: Path | None = None, policy: Policy | None = None, lessons: Iterable[Lesson] = ()
+    folder: Path,
+    named: Path | None = None,
+    policy: Policy | None = None,
+    lessons: Iterable[Lesson] = (),
+    known: Spellings = NO_SPELLINGS,
 ) -> Adjustments:
     """Read the instructor's changes to marks from a results folder. If it has no changes.csv, create an empty one.
 
@@ -651,15 +656,15 @@ def read_changes(
     if not path.exists() or not path.stat().st_size:
         folder.mkdir(parents=True, exist_ok=True)
         write_atomically(path, HEADER)
-    table = read_table(path)
+    table = read_table(path, known)
     if (folder / WORKBOOK).exists():
         if table.rows:
             raise LearnerError(f"{folder} has both {CHANGES} and {WORKBOOK}.", do="delete the one that is out of date")
         path = folder / WORKBOOK
-        table = read_table(path)
+        table = read_table(path, known)
     if named is None or named.resolve() == path.resolve():
         return _parsed(path, table, policy, maxima, adds_up=named is None)
-    changes = _parsed(named, read_table(named), policy, maxima, adds_up=False)
+    changes = _parsed(named, read_table(named, known), policy, maxima, adds_up=False)
     if table.rows:
         changes.warnings.append(f"{path.name} in the results folder was ignored, because --changes names {named.name}.")
     return changes
@@ -727,14 +732,14 @@ def _scope_of_version(where: str, exercise: str, text: str) -> str:
     return scope
 
 
-def read_table(path: Path) -> Table:
+def read_table(path: Path, known: Spellings = NO_SPELLINGS) -> Table:
     """Read a table of decisions without interpreting its cells."""
 
     def score(header: Sequence[str], below: Sequence[str]) -> int:
-        known = {COLUMNS.get(letters(name)) for name in header} - {None}
-        return len(known) if "learner" in known else 0
+        columns = {COLUMNS.get(letters(name)) for name in header} - {None}
+        return len(columns) if "learner" in columns else 0
 
-    return spreadsheets.read(path, score, expected='column named "learner"')
+    return spreadsheets.read(path, score, expected='column named "learner"', known=known)
 
 
 def columns_of(path: Path, table: Table) -> dict[str, int]:

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from labsupport.errors import LearnerError
 from labsupport.grading.intake import table_text, workbooks
-from labsupport.grading.intake.table_text import SAVE_AS_UTF8
+from labsupport.grading.intake.table_text import NO_SPELLINGS, SAVE_AS_UTF8, Spellings
 
 SEPARATORS = ",;\t|"
 MAX_TITLE_ROWS = 30
@@ -53,6 +53,7 @@ class Table:
     header: Sequence[str]
     rows: Sequence[Row]
     separator: str
+    encoding: str = "utf-8"
 
     def overflows(self, row: Row) -> bool:
         """Return whether a row has text beyond the last column."""
@@ -64,7 +65,7 @@ class Table:
 HeaderScore = Callable[[Sequence[str], Sequence[str]], int]
 
 
-def read(path: Path, score: HeaderScore, expected: str) -> Table:
+def read(path: Path, score: HeaderScore, expected: str, known: Spellings = NO_SPELLINGS) -> Table:
     """Read the table in a file. The header is the row near the top that the function `score` rates highest.
 
     Args:
@@ -91,9 +92,9 @@ def read(path: Path, score: HeaderScore, expected: str) -> Table:
             return next(iter(tables.values()))
         rows = next(iter(sheets.values()), [])
     else:
-        text = table_text.decoded(path, data).text
+        text, encoding = table_text.decoded(path, data, known)
         if table := _text_table(path, text, score):
-            return table
+            return dataclasses.replace(table, encoding=encoding)
         rows = _rows(path, text, ",")
     first = next((",".join(row.cells) for row in rows if any(row.cells)), "")
     found = f"Its first line is {first[:100]!r}." if first else "The file is empty."
@@ -110,7 +111,7 @@ def rewritten(
     data = path.read_bytes()
     if not table.separator:
         return _rewritten_workbook(path, table, header, replaced, added)
-    text = table_text.decoded(path, data).text
+    text = data.decode(table.encoding).removeprefix("\ufeff")
     declared = found[0] if (found := SEPARATOR_LINE.match(text)) else ""
     output = io.StringIO()
     writer = csv.writer(output, delimiter=table.separator)
@@ -135,10 +136,10 @@ def _rewritten_workbook(
     return workbooks.edited(path, data, changes)
 
 
-def as_text(path: Path) -> table_text.Decoded | None:
+def as_text(path: Path, known: Spellings) -> table_text.Decoded | None:
     """Return the text of a table that `read` accepts, or None if it is a workbook."""
     data = path.read_bytes()
-    return None if data.startswith(ZIP_MAGIC) else table_text.decoded(path, data)
+    return None if data.startswith(ZIP_MAGIC) else table_text.decoded(path, data, known)
 
 
 def number(text: str) -> float | None:

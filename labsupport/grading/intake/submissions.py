@@ -29,6 +29,7 @@ from labsupport.grading import records
 from labsupport.grading.assembly import projects
 from labsupport.grading.intake import archives, backed_up, lms_names, ungraded
 from labsupport.grading.intake.archives import SKIPPED
+from labsupport.grading.intake.backed_up import OWN_VERSIONS
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.names import Match, NameIndex, printable
 from labsupport.grading.intake.roster import NO_ROSTER, Entry, Roster
@@ -290,6 +291,8 @@ def people_in(paths: Iterable[Sequence[str]], lessons: Collection[str], nested: 
 
 
 def _possible_names(parts: Sequence[str], lessons: Collection[str]) -> list[str]:
+    if OWN_VERSIONS in parts:
+        parts = [*parts[: parts.index(OWN_VERSIONS)], ""]  # The empty string stands for the file's name.
     parts = [projects.named_like_notebook(_shortened(part)) for part in parts]
     names = [*parts[:-1], *(COPY_NUMBER.sub("", EXTENSION.sub("", part)) or part for part in parts[-1:])]
     people = list(filter(None, (person_in(name, lessons) for name in names[:DEEPEST_CONTAINER])))
@@ -351,6 +354,9 @@ class _Walk:
         stems = self._stems([name for name, inside in children.items() if not inside[0].parts])
         for name, inside in children.items():
             place = f"{path}/{name}"
+            if name == OWN_VERSIONS:
+                yield from _owned(dataclasses.replace(unnamed, place=place), inside)
+                continue
             is_file = name in stems
             label = stems[name] if is_file else person_in(name, self.lessons)
             is_container = self._is_container(label, contents[name], lms_learners[name], siblings)

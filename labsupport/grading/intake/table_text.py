@@ -1,10 +1,17 @@
-"""Turn the bytes of an instructor's table into text. Excel saves "CSV" in the computer's code page."""
+"""Turn the bytes of an instructor's table into text. Excel saves "CSV" in the computer's code page.
+
+Such a table is read in a code page that spells the most words as the term does, and chardet chooses among those. A few
+rows are too little for chardet alone, and a name must read the same in every table of the term.
+"""
 
 from __future__ import annotations
 
 import codecs
 import contextlib
+import dataclasses
+import functools
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -17,6 +24,8 @@ UNICODE = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "
 # The last four are the code pages 932, 936, 949 and 950, under chardet's names.
 CODE_PAGES = ("cp874", *(f"cp{number}" for number in range(1250, 1259)), "cp932", "gb18030", "cp949", "big5hkscs")
 CHARDET = "chardet>=7.9"  # pyproject.toml admits Colab's older version, because learners never need it.
+CLASS_LISTS = "record/classes"
+WORD = re.compile(r"[A-Za-z\x80-\U0010ffff]+")
 CELL = re.compile(r'[^,;|"\t\r\n]+')
 MAX_EXAMPLE_LENGTH = 40
 
@@ -28,7 +37,37 @@ class Decoded(NamedTuple):
     encoding: str
 
 
-def decoded(path: Path, data: bytes) -> Decoded:
+@dataclasses.dataclass(frozen=True)
+class Spellings:
+    """The words of a term: those in its recorded class lists and last results, and its learners' names."""
+
+    results: Path | None = None
+    names: str = ""
+
+    @functools.cached_property
+    def words(self) -> set[str]:
+        """The words that depend on an encoding."""
+        paths = [*self.results.glob(f"{CLASS_LISTS}/*"), *self.results.glob("grades.json")] if self.results else []
+        texts = [path.read_text("utf-8", "replace") for path in paths]
+        return _words("\n".join([self.names, *texts]))
+
+
+NO_SPELLINGS = Spellings()
+
+
+def _words(text: str) -> set[str]:
+    return {word.lower() for word in set(WORD.findall(text)) if not word.isascii() and "\ufffd" not in word}
+
+
+def _candidates(data: bytes, known: Spellings) -> Sequence[str]:
+    """Return the encodings that agree best with the known words. UTF-8 wins if another program has added a line."""
+    if b"\0" in data or data.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return UNICODE
+    agreeing = {name: len(_words(data.decode(name, "replace")) & known.words) for name in ("utf-8", *CODE_PAGES)}
+    return [name for name, count in agreeing.items() if count == max(agreeing.values())]
+
+
+def decoded(path: Path, data: bytes, known: Spellings = NO_SPELLINGS) -> Decoded:
     """Decode the contents of a table's file.
 
     Raises:
@@ -43,7 +82,7 @@ def decoded(path: Path, data: bytes) -> Decoded:
         raise SetupError(f"{path} is not in UTF-8.", cause="your version of chardet cannot tell its encoding", do=do)
     import chardet  # The import is slow, and most runs do not need it.
 
-    candidates = UNICODE if data.startswith(codecs.BOM_UTF8) else (*UNICODE, *CODE_PAGES)
+    candidates = _candidates(data, known)
     found = chardet.detect(
         data, max_bytes=len(data), include_encodings=candidates, no_match_encoding=None, compat_names=False
     )
@@ -61,8 +100,13 @@ def note(path: Path, table: Decoded) -> list[str]:
     """Return a warning if a table is in a code page, because its bytes cannot prove which one."""
     if table.encoding in UNICODE:
         return []
-    # The cell with the most different letters beyond ASCII is the likeliest to show a wrong guess.
-    example = max(CELL.findall(table.text), key=lambda cell: sum(not letter.isascii() for letter in set(cell)))
+
+    def doubt(cell: str) -> tuple[bool, int]:
+        """Rate how likely a cell is to show a wrong choice. Code pages share many letters with the most common one."""
+        is_western = cell.encode(table.encoding, "replace").decode("cp1252", "replace") == cell
+        return not is_western, sum(not letter.isascii() for letter in set(cell))
+
+    example = max(CELL.findall(table.text), key=doubt)
     shown = printable(example.strip()[:MAX_EXAMPLE_LENGTH])
     return [f'{path.name} was read in the encoding {table.encoding}. If "{shown}" is misspelled, {SAVE_AS_UTF8}.']
 

@@ -15,6 +15,7 @@ from labsupport.grading.intake.table_text import SAVE_AS_UTF8
 MAX_BYTES = 20_000_000  # This limits a table's file, and the unpacked XML of a workbook.
 # A row costs as much as its last cell is far to the right, even if that cell only has a format.
 MAX_CELLS = 5_000_000
+LAST_ROW = 1_048_576
 SMALLER = "copy only the table's own rows and columns into a new file"
 
 # This type holds the text of a sheet's cells, by the number of their row.
@@ -48,11 +49,20 @@ def edited(path: Path, data: bytes, changes: Mapping[str, Sheet]) -> bytes:
     workbook = openpyxl.load_workbook(io.BytesIO(data))
     for title, sheet in changes.items():
         for line, texts in sheet.items():
+            if line > LAST_ROW:
+                raise LearnerError(f"{path} has no room below the value in its last row.", do=SMALLER)
+            _unmerge(workbook[title], line)
             for column, text in enumerate(texts, 1):
                 workbook[title].cell(line, column).value = text or None
     output = io.BytesIO()
     workbook.save(output)
     return output.getvalue()
+
+
+def _unmerge(sheet: Any, line: int) -> None:
+    """Give a row cells of its own. Only the first of several merged cells can hold a value, and it keeps that."""
+    for merged in [one for one in sheet.merged_cells.ranges if one.min_row <= line <= one.max_row]:
+        sheet.unmerge_cells(merged.coord)
 
 
 def _filled_cells(path: Path, data: bytes, for_editing: bool) -> dict[str, dict[int, Sequence[Any]]]:

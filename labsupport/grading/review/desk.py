@@ -84,7 +84,7 @@ class Desk:
                 before = self.term.reviewed.lines
                 self.term.reviewed = reviewed.Reviewed(self.out)
                 noted = _differing(before, self.term.reviewed.lines)
-                self._apply(ChangesTable(self.table.path, self.term.policy), self.term.read_changes(), noted)
+                self._apply(self.term.table_of_changes(self.table.path), self.term.read_changes(), noted)
                 self._table_state = state
             yield
 
@@ -127,7 +127,7 @@ class Desk:
             self.term = Term(self.out, Options(), course.lessons, stored, downloads)
             path = self.term.changes_path
             self._table_state = self._states_of(path)
-            self.table = ChangesTable(path, self.term.policy)
+            self.table = self.term.table_of_changes(path)
             self.term.add(())
             self._digests = downloads.digests()
             self._use(self.term.read(self._files(pool), ()))
@@ -309,7 +309,7 @@ class Desk:
             draft = Path(folder, self.table.path.name)
             draft.write_bytes(contents)
             try:
-                table = ChangesTable(draft, self.term.policy)
+                table = self.term.table_of_changes(draft)
                 changes = self.term.read_changes(draft)
             except LearnerError as error:
                 raise LearnerError(re.sub(rf"{re.escape(str(draft))}, line \d+:? ", "", str(error))) from None

@@ -11,7 +11,7 @@ from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
 from labsupport.grading.intake import roster, spreadsheets, table_text
 from labsupport.grading.intake.people import People
-from labsupport.grading.term.downloads import RECORD, Download
+from labsupport.grading.term.downloads import Download
 
 
 def name_of(path: Path) -> str:
@@ -30,15 +30,17 @@ class ClassLists:
     Attributes:
         name: The name of the current list, or an empty string.
         warnings: What the instructor should check in a list that is new to the record.
+        spellings: The words that decide the code page of a table.
         everybody: The learners on all these lists. See `People.everybody`.
     """
 
     def __init__(self, out: Path, path: Path | None, previous: str, history: Iterable[str]) -> None:
-        self._folder = out / RECORD / "classes"
+        self._folder = out / table_text.CLASS_LISTS
         self._read = {"": roster.NO_ROSTER}
         self._contents = b""
         self.name = previous if path else ""
         self.warnings: list[str] = []
+        self.spellings = table_text.Spellings(out)
         if path and (path.exists() or not previous):
             self._add(path)
         self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))
@@ -46,17 +48,19 @@ class ClassLists:
         for name in self.history:
             self._read[name] = people.link(name, self[name])
         self.everybody = people.everybody(self.current)
+        names = "\n".join(entry.name for entry in self.everybody.entries)
+        self.spellings = table_text.Spellings(out, names)
 
     def _add(self, path: Path) -> None:
         """Make a file the current list. One that is on record keeps its reading, because the copy is in UTF-8."""
         if os.path.isfile(path) and os.access(path, os.R_OK) and (self._folder / (name := name_of(path))).exists():
             self.name = name
             return
-        current = roster.read(path)
+        current = roster.read(path, self.spellings)
         self.name = name_of(path)
         self._read[self.name] = current
         self._contents = path.read_bytes()
-        if decoded := spreadsheets.as_text(path):
+        if decoded := spreadsheets.as_text(path, self.spellings):
             self._contents = decoded.text.encode()
             self.warnings = table_text.note(path, decoded)
 

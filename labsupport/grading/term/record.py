@@ -122,7 +122,7 @@ class Term:
         self._begin(self.read_changes())
         self.reviewed = reviewed.Reviewed(out)
         # A run takes minutes, so the table is compared as it was when its decisions were read.
-        self._table = ChangesTable(self.changes_path, self.policy) if self.reviewed.lines else None
+        self._table = self.table_of_changes(self.changes_path) if self.reviewed.lines else None
         names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
 
@@ -163,7 +163,12 @@ class Term:
     def read_changes(self, draft: Path | None = None) -> instructor.Adjustments:
         """Read the decisions from `changes_path`, or from a draft that has the same name in a folder of its own."""
         named = (draft or self.changes_path) if self.policy.changes else None
-        return instructor.read_changes(draft.parent if draft else self._out, named, self.policy, self._lessons.values())
+        folder = draft.parent if draft else self._out
+        return instructor.read_changes(folder, named, self.policy, self._lessons.values(), self.lists.spellings)
+
+    def table_of_changes(self, path: Path) -> ChangesTable:
+        """Open the decisions in `changes_path`, or in a draft, for editing."""
+        return ChangesTable(path, self.policy, self.lists.spellings)
 
     def use_changes(self, changes: instructor.Adjustments) -> None:
         """Replace the decisions after `read`. The new ones must name the same authors."""
@@ -430,7 +435,7 @@ class Term:
                 continue
             folders.append((assignment, {}))
             if path.exists() or assignment.name in self.ledger.rules:
-                table = mark_tables.read(path, assignment, filed.owners, self.changes.addressees)
+                table = mark_tables.read(path, assignment, filed.owners, self.changes.addressees, self.lists.spellings)
                 self._tables[assignment.name] = table
                 continue
             self._tables[assignment.name] = mark_tables.MarkTable()
@@ -602,7 +607,7 @@ class Term:
         """Return a warning for each table of decisions or marks that is not in Unicode."""
         warnings = []
         for path in (self.changes_path, *(self._path(one.rules.marks) for one in self.policy.assignments)):
-            if path and path.is_file() and (decoded := spreadsheets.as_text(path)):
+            if path and path.is_file() and (decoded := spreadsheets.as_text(path, self.lists.spellings)):
                 warnings += table_text.note(path, decoded)
         return warnings
 
