@@ -1,6 +1,7 @@
 """An instructor takes a class from the queue to the export by keyboard, in Chromium, with the real command."""
 
 import json
+import re
 import shutil
 
 import pytest
@@ -174,8 +175,9 @@ def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp
         follow(page, page.get_by_role("button", name="Keep 4.5"), then="No mark needs a decision")
         assert upload(page, out, lms, is_asked=False) == {"Ada": 5, "Bo": 4, "Cy": 3.5, "Di": 4.5}
 
-    comments = {name: "Nearly" in next((out / "learners").glob(f"{name}_*")).read_text() for name in ("Ada", "Bo")}
-    assert comments == {"Ada": False, "Bo": True}
+    feedback = {name: next((out / "learners").glob(f"{name}_*")).read_text() for name in ("Ada", "Bo")}
+    assert re.search(r"On [^<:]*version[^<:]*: Nearly", feedback["Ada"])  # It was about the answer that Ada corrected.
+    assert "Nearly" in feedback["Bo"]
 
 
 def _assert_a_long_heading_leaves_the_verdict_its_width(page):
