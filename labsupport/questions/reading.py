@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import collections
 import dataclasses
+import functools
 import hashlib
 import json
 import math
@@ -22,7 +23,15 @@ from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.questions import links, script
 from labsupport.questions.links import SERVERS
-from labsupport.questions.question import LESSON_MODULE, SETUP_CELL, Question, Released, check_cell_id, released
+from labsupport.questions.question import (
+    FILE_NAME,
+    LESSON_MODULE,
+    SETUP_CELL,
+    Question,
+    Released,
+    check_cell_id,
+    released,
+)
 from labsupport.questions.script import Role, Script
 
 BEGIN = "### BEGIN SOLUTION"
@@ -84,6 +93,13 @@ def read(text: str, folder: Path) -> Solved:
     Raises:
         LearnerError: A test cell cannot become a question.
     """
+    stored = (path.read_bytes() if path.is_file() else b"" for path in (folder / FILE_NAME, folder / "lesson.py"))
+    return _read(text, folder, *stored)
+
+
+@functools.lru_cache(maxsize=64)
+def _read(text: str, folder: Path, *stored: bytes) -> Solved:
+    """Read a notebook once in each process, and again after a change to the files that are `stored` in `folder`."""
     notebook = json.loads(text)
     cells = [cell for cell in notebook["cells"] if "instructor-only" not in _tags(cell)]
     for cell in cells:
@@ -191,7 +207,7 @@ class _Reader:
     def _as_released(self, link: links.Link) -> links.Link:
         """Return a link whose earlier test cells have the IDs of the learners' notebook."""
         ids = {one.name: check_cell_id(self.ids[one.name]) for one in link.script.cells if one.role is Role.TEST}
-        cells = [one._replace(name=ids.get(one.name, one.name)) for one in link.script.cells]
+        cells = [one._replace(name=ids[one.name]) if one.name in ids else one for one in link.script.cells]
         return link._replace(script=link.script._replace(cells=cells))
 
     def _written_question(self, cell: Cell) -> Question | None:
@@ -235,7 +251,7 @@ class _Reader:
             return None
         is_counted = is_marked or is_known or (may_be_new and not self.is_nbgraders)
         if is_counted:
-            for one in (*self.answers, index):
+            for one in (*(() if self.tests else self.answers), index):
                 _require_python(self.code[one], self.sources[one])
         graded = self._link(index, self.sources, is_marked)
         own = graded.own

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 import itertools
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -80,6 +81,7 @@ class Submission:
         self.cells = [*fallbacks, *cells]
         self.submitted = range(len(fallbacks), len(self.cells))
         self._given = {cell.id: cell for cell in given}
+        self._to_fill_in = {cell.id for cell in given if {"exercise", WRITTEN_ANSWER} & cell.tags}
         self.program = Program([cell.source for cell in self.cells], fallbacks=len(fallbacks))
 
     def is_stub(self, cell: Cell) -> bool:
@@ -105,12 +107,12 @@ class Submission:
 
         Only cells that the learner added or changed are considered.
         """
-        return [
-            index
-            for index in self.submitted
-            if not self.is_unchanged(self.cells[index])
-            and statements.bound(self.cells[index].source) & set(exercise.takes)
-        ]
+        return [index for index, names in self._bound_by_learner.items() if not names.isdisjoint(exercise.takes)]
+
+    @functools.cached_property
+    def _bound_by_learner(self) -> dict[int, frozenset[str]]:
+        changed = (index for index in self.submitted if not self.is_unchanged(self.cells[index]))
+        return {index: statements.bound(self.cells[index].source) for index in changed}
 
     def answering(self, question: Question, cell_name: str) -> list[int]:
         """Return the indexes of the cells that may answer a question, the likeliest first.
@@ -138,7 +140,7 @@ class Submission:
         return found[::-1] + later[::-1]
 
     def _is_filled_in(self, cell: Cell) -> bool:
-        return cell.name in self._given and bool({"exercise", WRITTEN_ANSWER} & self._given[cell.name].tags)
+        return cell.name in self._to_fill_in
 
     def checkpoints(self, exercise: Exercise) -> list[Checkpoint]:
         """Return the notebook's calls of `check` for an exercise."""
@@ -214,7 +216,7 @@ class Submission:
 
     def _above(self, question: Question) -> set[str]:
         """Return the IDs of the lesson's cells above a question's tests."""
-        return set(itertools.takewhile(lambda name: name != check_cell_id(question.id), self._given))
+        return set(itertools.takewhile(check_cell_id(question.id).__ne__, self._given))
 
     def _end_of(self, question: Question, cell_name: str) -> int:
         """Return the index of a question's test cell, or of the cell that it would precede if it were in its place."""
@@ -228,14 +230,16 @@ class Submission:
 
     def _helpers_below(self, question: Question, index: int, end: int) -> list[int]:
         """Return the added cells below the tests that define a name which the answer uses and nothing above defines."""
+        added = [one for one in range(end, len(self.cells)) if self.cells[one].name not in self._given]
+        if not added:
+            return []
         missing = statements.used(self.cells[index].source).difference(
             *(statements.bound(self.cells[one].source) for one in self.submitted if one < end), question.needs
         )
         found = []
-        for one in range(end, len(self.cells)):
+        for one in added:
             source = self.cells[one].source
-            is_added = self.cells[one].name not in self._given
-            if is_added and statements.bound(source) & missing and statements.bound(source).isdisjoint(question.needs):
+            if statements.bound(source) & missing and statements.bound(source).isdisjoint(question.needs):
                 found.append(one)
         return found
 
