@@ -69,10 +69,10 @@ def rewritten(source: str, filename: str) -> ast.Module:
 
 def _reference(function: Callable[..., object], place: ast.AST) -> ast.expr:
     """Return an expression with which rewritten code finds a function of this module."""
-    expression = ast.parse(f"__import__({__name__!r}, fromlist=['*']).{function.__name__}", mode="eval").body
-    for node in ast.walk(expression):
-        ast.copy_location(node, place)
-    return expression
+    at = {name: getattr(place, name) for name in ("lineno", "col_offset", "end_lineno", "end_col_offset")}
+    arguments: list[ast.expr] = [ast.Constant(one, **at) for one in (__name__, None, None, ("*",))]
+    module = ast.Call(ast.Name("__import__", ast.Load(), **at), arguments, [], **at)
+    return ast.Attribute(module, function.__name__, ast.Load(), **at)
 
 
 def _failure(headline: str, *messages: object) -> FailedAssertion:

@@ -49,6 +49,12 @@ TOGETHER_S = 2.0
 MAX_EVIDENCE_LINES = 100  # If a verdict is too large to send, only this many entries of its `evidence` list are kept.
 TRIES = 2  # A check that gives no result runs up to this many times, because the machine may have been busy.
 LONG_TEXTS = ("summary", "expected", "got", "again", "replay", "printed")
+# Each run of a notebook with one of these servers would otherwise spend a third of its time on these imports.
+MODULES_OF = {
+    "Redis": ("labsupport.services.redis", "redis"),
+    "Nats": ("labsupport.services.nats", "nats"),
+    "RabbitMQ": ("labsupport.services.rabbitmq", "pika"),
+}
 
 Cells = Sequence[Part]
 
@@ -102,6 +108,9 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             self.zygote.__exit__()
             self._start_zygote()
         modules += [self._exercises[id_].module for id_ in self._made]
+        questions = {one.folder: one for id_ in self._made if isinstance(one := self._exercises[id_], Question)}
+        with contextlib.suppress(Exception):  # `run_check` reports a notebook that cannot be read.
+            modules += [name for one in questions.values() for system in servers_of(one) for name in MODULES_OF[system]]
         if modules == self._preloaded:
             return
         self._preloaded = modules
