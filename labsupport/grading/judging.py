@@ -7,7 +7,7 @@ Three rules protect a correct answer from a wrong verdict:
 3. If a learner fails an exercise, its reference solution is then judged with the same seed on the same machine. Unless
    that passes, the seed or the machine may be at fault, so the learner's verdict is *unknown*, and the next run judges
    both again. A local run judges each reference solution once, at its end. The grader cannot choose which remote worker
-   takes a request, so there each request carries the reference solutions, and the worker judges one after each failure.
+   takes a request, so there each request carries the reference solutions, and the worker judges those of the failures.
 
 A result that the grader's environment may have caused is provisional, and every run judges that answer again. Any other
 verdict stays in the journal when the course is updated, so marks never change unless the instructor asks for it.

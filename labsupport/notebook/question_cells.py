@@ -10,8 +10,12 @@ from labsupport.notebook import ran_cells
 from labsupport.notebook.slips.code import Code
 from labsupport.processes.notebook_kernel import ipython_shell
 from labsupport.questions import merging
-from labsupport.questions.question import Question
+from labsupport.questions.hidden import GradedAnswer
+from labsupport.questions.question import CELLS, Question, encoded
 from labsupport.questions.script import LEARNERS, Role, Work
+from labsupport.questions.sharing import SharedRuns, Submitted
+
+_shared: dict[tuple[str, tuple[Work, ...]], SharedRuns] = {}  # The key is a question's ID and its cells.
 
 
 def in_history(question: Question) -> tuple[Answer, Code]:
@@ -28,7 +32,14 @@ def in_history(question: Question) -> tuple[Answer, Code]:
 def in_notebook(question: Question, cells: Sequence[Sequence[str]]) -> tuple[Answer, Code]:
     """Return the answer of the cells that the grader would take from a notebook, and its code."""
     work = [Work(name, source) for name, source in cells]
-    return question.answer(work, is_history=False), _code(question, work)
+    runs = _shared.pop((question.id, tuple(work)), None)
+    return GradedAnswer(question.takes, CELLS, encoded(work, is_history=False), runs=runs), _code(question, work)
+
+
+def share(answers: Sequence[tuple[Question, Sequence[Sequence[str]]]]) -> None:
+    """Let one run serve the next check of each question, given its cells as `in_notebook` will get them."""
+    submitted = [Submitted(question, [Work(name, source) for name, source in cells], {}) for question, cells in answers]
+    _shared.update(dict.fromkeys(((one.question.id, tuple(one.work)) for one in submitted), SharedRuns(submitted)))
 
 
 def _index_at(source: str, line: int) -> int:

@@ -43,6 +43,7 @@ class Candidate:
         cell_timeout_s: The time after which a cell is interrupted.
         history: The learner's earlier checks, with which the result is compared.
         renamed: The path of the answer's notebook, seen from the lesson's own, if it is another one.
+        work: For a question, the IDs and the sources of the cells that its check runs.
     """
 
     call: str
@@ -52,6 +53,7 @@ class Candidate:
     cell_timeout_s: int = CELL_TIMEOUT_S
     history: Sequence[Entry] = ()
     renamed: str = ""
+    work: Sequence[tuple[str, str]] = ()
 
 
 @dataclasses.dataclass
@@ -132,7 +134,7 @@ def _in_notebook(answer: Assembled, exercise: Exercise, given: Mapping[str, str]
         for parts in (answer.parts, *(one.parts for one in answer.alternatives)):
             cells = [(name, source or given.get(name, "")) for name, source in parts]
             call = f"notebook.cells.check_cells({exercise.id!r}, {cells!r})"
-            found.append(Candidate(call, setup, may_be_untouched=not answer.is_begun))
+            found.append(Candidate(call, setup, may_be_untouched=not answer.is_begun, work=cells))
         return found
     first = Candidate(exercise.call, answer.parts, answer.files, may_be_untouched=not answer.is_begun)
     further = dataclasses.replace(first, cell_timeout_s=FURTHER_CELL_TIMEOUT_S)

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
@@ -30,12 +30,13 @@ from labsupport.notebook import history, record
 from labsupport.notebook_tests import answers, kernel
 from labsupport.notebook_tests.kernel import Result
 from labsupport.publish import conversion, edition
-from labsupport.questions.question import checked
+from labsupport.questions.question import Question, checked
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
 SKIP_REASON = "not started"
 RENAMED = "renamed notebook"
+JUDGED = pytest.StashKey[dict[tuple[Path, str], dict[str, Result]]]()  # See `_judged_together`.
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -138,7 +139,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 def result(request: pytest.FixtureRequest, lesson: Lesson, exercise: Exercise) -> Result:
     """Judge the learner's answer. An unknown outcome ends the test here, which pytest reports as an error."""
     try:
-        best = _best_result(_folder_of(request.module), lesson, exercise)
+        known = _judged_together(request, lesson) if isinstance(exercise, Question) else {}
+        best = _best_result(_folder_of(request.module), lesson, exercise, known)
     except LabError as error:
         best = Result(Outcome.UNKNOWN, str(error))
     if best.renamed:
@@ -156,14 +158,36 @@ def test_exercise(lesson: Lesson, result: Result) -> None:
         pytest.fail(result.text, pytrace=False)
 
 
-def _best_result(folder: Path, lesson: Lesson, exercise: Exercise) -> Result:
+def _judged_together(request: pytest.FixtureRequest, lesson: Lesson) -> Mapping[str, Result]:
+    """Check all selected questions of a lesson in one run of its notebook, once. Return the results by their calls."""
+    folder = _folder_of(request.module)
+    judged = request.config.stash.setdefault(JUDGED, {})
+    if (folder, lesson.number) not in judged:
+        selected = {item.name for item in request.session.items}
+        recorded = history.recorded(record.path_in(folder))
+        candidates = {}
+        for one in checked(lesson):
+            is_wanted = isinstance(one, Question) and f"{request.function.__name__}[{one.id}]" in selected
+            for candidate in answers.find(folder, lesson, one).candidates if is_wanted else ():
+                if candidate.work and one.id not in candidates:
+                    candidates[one.id] = dataclasses.replace(candidate, history=recorded)
+        place = (folder / lesson.notebook).parent
+        judged[folder, lesson.number] = (
+            kernel.judge_questions(candidates, place, lesson.modules()) if candidates else {}
+        )
+    return judged[folder, lesson.number]
+
+
+def _best_result(folder: Path, lesson: Lesson, exercise: Exercise, known: Mapping[str, Result] = {}) -> Result:
     """Return the result of the best answer, as in grading. Only an untouched exercise counts as not started."""
     found = answers.find(folder, lesson, exercise)
     results = []
     unfinished = []
     recorded = history.recorded(record.path_in(folder))
     for candidate in (dataclasses.replace(one, history=recorded) for one in found.candidates):
-        judged = kernel.judge(candidate, (folder / lesson.notebook).parent, lesson.modules())
+        judged = known.get(candidate.call) or kernel.judge(
+            candidate, (folder / lesson.notebook).parent, lesson.modules()
+        )
         judged = dataclasses.replace(judged, renamed=candidate.renamed)
         if judged.outcome is Outcome.PASS:
             return judged

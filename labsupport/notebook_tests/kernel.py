@@ -8,7 +8,7 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -23,6 +23,7 @@ from labsupport import environment, locations
 from labsupport.checks import answer_files
 from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.files import INCIDENT_FOLDER
+from labsupport.grading.assembly.attempts import Part
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import record
 from labsupport.notebook_tests.answers import Candidate
@@ -57,32 +58,55 @@ def judge(candidate: Candidate, folder: Path, modules: Sequence[str]) -> Result:
     Raises:
         SetupError: A client library that the answer imports cannot be installed.
     """
-    result, missing = _run(candidate, folder, modules)
+    [(result, missing)] = _run([candidate], folder, modules)
     # In a lesson, the cell that starts a server installs its client. That cell is rarely part of an answer.
     while extras := [name for name in missing if not environment.has(name)]:
         environment.add(*extras)
-        result, missing = _run(candidate, folder, modules)
+        [(result, missing)] = _run([candidate], folder, modules)
     if result.outcome is Outcome.UNKNOWN:  # The machine may have been too busy.
-        result, _ = _run(candidate, folder, modules)
+        [(result, _)] = _run([candidate], folder, modules)
     return result
 
 
-def _run(candidate: Candidate, folder: Path, modules: Sequence[str]) -> tuple[Result, set[str]]:
-    """Return an answer's result, and the extras whose modules it failed to import."""
-    sources = [*(part.source for part in candidate.cells), CHECK.format(call=candidate.call)]
+def judge_questions(candidates: Mapping[str, Candidate], folder: Path, modules: Sequence[str]) -> dict[str, Result]:
+    """Check the answers to a notebook's questions, given by ID, in one run. Return each sure result by its call."""
+    answers = {name: one.work for name, one in candidates.items()}
+    first, *others = candidates.values()
+    share = Part("setup", f"labsupport.notebook.cells.share_run({answers!r})")
+    found = _run([dataclasses.replace(first, cells=[*first.cells, share]), *others], folder, modules)
+    if len(found) < len(candidates):
+        return {}
+    pairs = zip(candidates.values(), found, strict=True)
+    return {
+        one.call: result for one, (result, missing) in pairs if not missing and result.outcome is not Outcome.UNKNOWN
+    }
+
+
+def _run(candidates: Sequence[Candidate], folder: Path, modules: Sequence[str]) -> list[tuple[Result, set[str]]]:
+    """Run the first answer's cells and every answer's check. Return each `_result`, or one if the kernel exits."""
+    candidate = candidates[0]
+    count = len(candidate.cells)
+    sources = [*(part.source for part in candidate.cells), *(CHECK.format(call=one.call) for one in candidates)]
+    found = []
     with _opened(list(map(nbformat.v4.new_code_cell, sources)), candidate, folder) as book:
         cells = book.cells
         try:
             book.inject(f"__import__('sys').path.extend({list(modules)!r})", pop=True)
             book.timeout = candidate.cell_timeout_s
-            for index in range(len(candidate.cells)):
+            for index in range(count):
                 book.execute_cell(index)
             book.timeout = CHECK_TIMEOUT_S
-            book.execute_cell(len(candidate.cells))
-            verdict = None if _errors(cells[-1]) else book.value("_lab_result")
+            for index in range(count, len(sources)):
+                book.execute_cell(index)
+                verdict = None if _errors(cells[index]) else book.value("_lab_result")
+                found.append(_result(candidate, [*cells[:count], cells[index]], verdict))
         except DeadKernelError:
-            return Result(Outcome.FAIL, "The kernel exited while it was running your answer."), set()
+            return [(Result(Outcome.FAIL, "The kernel exited while it was running your answer."), set())]
+    return found
 
+
+def _result(candidate: Candidate, cells: Sequence[nbformat.NotebookNode], verdict: Any) -> tuple[Result, set[str]]:
+    """Return an answer's result, and the extras whose modules it failed to import."""
     places = [*(f"Cell {part.name}" for part in candidate.cells), "The check"]
     errors = [(place, error) for place, cell in zip(places, cells, strict=True) for error in _errors(cell)]
     lines = [f"{place} {_described(error)}" for place, error in errors]

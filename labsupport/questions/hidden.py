@@ -10,7 +10,7 @@ from labsupport.questions.sharing import SharedRuns
 
 
 class GradedAnswer(Answer):
-    """An answer in the grader. The check of a question reveals its hidden tests to no other answer.
+    """An answer in a saved notebook. The check of a question reveals its hidden tests to no other answer.
 
     Attributes:
         hidden_failure: The verdict that a failed hidden test would have given if it were visible.

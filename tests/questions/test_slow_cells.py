@@ -6,9 +6,12 @@ import shutil
 
 import pytest
 
+from labsupport.checks.run import run_check
 from labsupport.environment import ROOT
 from labsupport.errors import LearnerError
 from labsupport.publish import questions
+from labsupport.questions import trying
+from labsupport.questions.question import released
 from labsupport.questions.script import Work
 from tests.notebook_tests.learner import run
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, answered, code, hidden, labsupport, save, solution
@@ -57,6 +60,32 @@ def test_a_notebook_runs_once_for_all_its_questions(tmp_path, forks, tests, answ
     log.unlink()
     cells = quiz.filled(*((["# A note"], f"q{n} = {one}", ["# Another"]) for n, one in enumerate(answers)))
     assert (quiz.grade(cells), counts(log)) == (marks, {"given": runs})
+
+
+def test_pytest_runs_a_notebook_once(tmp_path):
+    log = tmp_path / "runs"
+    pairs = [(solution(f"q{n} = 1"), f"assert q{n} == 1") for n in range(3)]
+    save(tmp_path / "solutions" / NAME, [logging(log, "given"), *(cell for pair in pairs for cell in pair)])
+    labsupport("release", "--extra", tmp_path)
+    log.unlink()
+    lessons = tmp_path / "lessons"
+    save(lessons / NAME, answered(lessons / NAME, {"60.1": "q0 = 1", "60.2": "q1 = 7", "60.3": "q2 = 1"}))
+    shutil.copy(ROOT / "lessons" / "test_exercises.py", lessons)
+    done = run(ROOT, "-m", "pytest", str(lessons), "--rootdir", str(lessons), "-k", "60")
+    assert "1 failed, 2 passed" in done.stdout and "assert 7 == 1" in done.stdout, done.stdout + done.stderr
+    assert counts(log) == {"given": 1}
+
+
+def test_a_slow_test_is_named_and_gets_three_times_the_solutions_time(tmp_path, forks, capsys, monkeypatch):
+    monkeypatch.setattr(trying, "TIME_LIMIT_S", 0.2)
+    save(tmp_path / "solutions" / NAME, [MAJORITY, f"import time\ntime.sleep(3.4)\n{MAJORITY_TESTS}"])
+    with questions.written(questions.outdated(tmp_path)):
+        [question] = released(tmp_path / "lessons/lab_checks/l60_quiz").questions
+    assert "the test cell of 60.1 takes" in capsys.readouterr().out
+    assert question.measured.limits_s["check-60-1"] >= 3 * 3.4
+    answer = question.answer([MAJORITY])
+    answer.launch = forks.launch
+    assert run_check(question, answer, seed=1, interactive=True)
 
 
 @pytest.mark.parametrize("magic", ["", "%%time\n", "%%bash\n"])

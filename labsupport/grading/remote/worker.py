@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 import celery
@@ -163,23 +163,24 @@ class Worker:
         reply = self._execute(dataclasses.replace(order, references={}))
         if reply is None:
             return None
-        judgments = {exercise: self._confirm(order, exercise, one) for exercise, one in reply.judgments.items()}
-        return dataclasses.replace(reply, judgments=judgments)
+        return dataclasses.replace(reply, judgments=reply.judgments | self._confirmed(order, reply.judgments))
 
-    def _confirm(self, order: Order, exercise: str, judgment: Judgment) -> Judgment:
-        """Return the judgment, with the outcome of the reference solution on this machine if the answer has failed.
+    def _confirmed(self, order: Order, judgments: Mapping[str, Judgment]) -> dict[str, Judgment]:
+        """Return the failures among the judgments, each with the outcome of its reference solution on this machine.
 
-        That outcome is never reused for another failure, because the machine may become faulty in between.
+        That outcome is never reused for another request, because the machine may become faulty in between.
         """
         # The grader discards a failure on an overloaded machine anyway.
-        if judgment.verdict.outcome is not Outcome.FAIL or judgment.starved or exercise not in order.references:
-            return judgment
-        solution = {exercise: order.references[exercise]}
-        reply = self._execute(dataclasses.replace(order, exercises=solution, references={}))
-        outcome = reply.judgments[exercise].verdict.outcome if reply else Outcome.UNKNOWN
-        if outcome is not Outcome.PASS:
-            _say(f"The reference solution of {exercise} did not pass on this worker with seed {order.seed}.")
-        return dataclasses.replace(judgment, reference=outcome, worker=self._peer.name)
+        failed = [name for name, one in judgments.items() if one.verdict.outcome is Outcome.FAIL and not one.starved]
+        solutions = {exercise: order.references[exercise] for exercise in failed if exercise in order.references}
+        reply = self._execute(dataclasses.replace(order, exercises=solutions, references={})) if solutions else None
+        found = {}
+        for exercise in solutions:
+            outcome = reply.judgments[exercise].verdict.outcome if reply else Outcome.UNKNOWN
+            if outcome is not Outcome.PASS:
+                _say(f"The reference solution of {exercise} did not pass on this worker with seed {order.seed}.")
+            found[exercise] = dataclasses.replace(judgments[exercise], reference=outcome, worker=self._peer.name)
+        return found
 
     def _execute(self, order: Order) -> Reply | None:
         if time.monotonic() >= self._next_verification:
