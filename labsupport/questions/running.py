@@ -259,7 +259,7 @@ class Notebook:
                 continue
             if index > 0 or cell.stop:  # `_run` has reported the first statement.
                 yield _at(node, _call(HOOK, index))
-            has_value = cell.role is not Role.IMPORTS and node is tree.body[-1] and isinstance(node, ast.Expr)
+            has_value = cell.role is not Role.IMPORTS and node is tree.body[-1]
             ends_at_failure = cell.role in LEARNERS or cell is self._cells[-1]
             if index < 0 or ends_at_failure or has_value or getattr(node, "module", "") == "__future__":
                 yield from body

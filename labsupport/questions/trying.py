@@ -97,7 +97,7 @@ class Tester:
             if child := self.latest:
                 self.answer.children.append(child.excerpt([test.own, test.name], None) if child.has_started else child)
             raise
-        if not results:
+        if not results:  # The solutions have replaced nothing, so the failure stands.
             raise Decided(Outcome.FAIL, EXITED)
         deciding = max(results, key=lambda one: (not one.ending, one.score or 0))
         self.answer.children.append(deciding.child)
@@ -118,14 +118,14 @@ class Tester:
         Each script must continue the previous one. A statement that hangs or crashes fails the tests that own it. The
         run then starts again without it, for the remaining tests.
         """
-        left_behind: set[str] = set()
+        ahead = {name for test, script in tests[-1:] for name in (test.name, *(cell.name for cell in script.cells))}
         while pending := [(test, script) for test, script in tests if test.name not in results]:
             asked = [test for test, _ in pending]
             stalled: set[str] = set()
             stuck = None
             with self._started(pending[-1][1], asked=asked, files=files, **work) as child:
                 try:
-                    self._wait(child, pending[-1][1], left_behind, stalled)
+                    self._wait(child, pending[-1][1], ahead, stalled)
                 except Stuck as error:
                     advice = "look for an endless loop" if child.is_endless else "look for a call that waits forever"
                     stuck = (f"{error}; {advice}", child.where())
@@ -167,14 +167,13 @@ class Tester:
             self.latest = tried.start(DRIVER, script=script, urls=urls, endless=sorted(self.endless), **arguments)
             yield stack.enter_context(self.latest)
 
-    def _wait(self, child: Child, script: Script, left_behind: set[str], stalled: set[str]) -> None:
+    def _wait(self, child: Child, script: Script, ahead: set[str], stalled: set[str]) -> None:
         """Wait until a child has ended, giving each cell its time. If a cell is computing, only its CPU time counts.
 
-        `stalled` receives the tests that have ended after a stall, and "" if the child itself has.
+        A test leaves `ahead` when it ends. After a stall it also enters `stalled`, where "" stands for the child.
         """
         measured = self.question.measured
         usual_s = max(self.min_limit_s, usual_limit_s([*script.servers, *measured.servers]))
-        names = {cell.name for cell in script.cells}
         seen = 0
 
         def has_ended(timeout_s: float) -> bool:
@@ -187,8 +186,8 @@ class Tester:
             tested = [str(event.get("name")) for event in events if event["event"] == TESTED]
             if script.servers and (tested or is_over) and child.longest_stall_s() > HARMLESS_DELAY_S:
                 stalled.update([*tested, ""])
-            for name in (name for name in tested if name in names and name not in left_behind):
-                left_behind.add(name)
+            for name in filter(ahead.__contains__, tested):
+                ahead.remove(name)
                 self.on_test(name)
             return is_over
 
