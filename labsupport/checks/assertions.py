@@ -70,7 +70,7 @@ def rewritten(source: str, filename: str) -> ast.Module:
 def _reference(function: Callable[..., object], place: ast.AST) -> ast.expr:
     """Return an expression with which rewritten code finds a function of this module."""
     at = {name: getattr(place, name) for name in ("lineno", "col_offset", "end_lineno", "end_col_offset")}
-    arguments: list[ast.expr] = [ast.Constant(one, **at) for one in (__name__, None, None, ("*",))]
+    arguments: list[ast.expr] = [ast.Constant(one, **at) for one in (__name__, None, None, "*")]
     module = ast.Call(ast.Name("__import__", ast.Load(), **at), arguments, [], **at)
     return ast.Attribute(module, function.__name__, ast.Load(), **at)
 

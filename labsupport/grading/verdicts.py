@@ -30,7 +30,7 @@ SUSPECT_FAILURE = (
     "{advice} (the answer's verdict was: {summary})"
 )
 NO_SOCKETS = (
-    "under Landlock, a question can open sockets only if it uses Redis, Nats or RabbitMQ, "
+    "under Landlock, a question can open sockets only if its notebook uses Redis, Nats or RabbitMQ, "
     "so grade again on a machine with namespaces (see docs/hosting.md)"
 )
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"

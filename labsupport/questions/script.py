@@ -85,7 +85,7 @@ class Script(NamedTuple):
     def from_json(cls, fields: Sequence[Any]) -> Script:
         """Build a script from its parsed JSON form."""
         script = cls(*fields)
-        cells = [Cell(name, Role(role), *rest) for name, role, *rest in script.cells]
+        cells = [Cell(name, Role(role), *rest) for name, role, *rest in fields[1]]
         # Release 1.7.0 stored a list of slow statements in the place of the seed.
         return script._replace(cells=cells, seed=script.seed if isinstance(script.seed, int) else 0)
 
