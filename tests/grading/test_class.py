@@ -111,7 +111,7 @@ def class_(tmp_path_factory):
 def test_every_learner_has_a_row_with_the_right_mark(class_):
     points = {case.owner: case.points for case in CLASS.values()}
     assert len(points) == 106 and {learner.name: learner.points for learner in class_[0].learners} == points
-    with (class_[1] / "grades.csv").open(newline="") as file:
+    with (class_[1] / "grades.csv").open(encoding="utf-8-sig", newline="") as file:
         written = {row["learner"]: row["points"] for row in csv.DictReader(file)}
     assert written == {case.owner: "" if case.reason else str(case.points) for case in CLASS.values()}
 

@@ -8,7 +8,7 @@ import pytest
 from labsupport.checks.staircase import WEIGHTS
 from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.results import Mark
-from labsupport.grading.review import groups
+from labsupport.grading.review import groups, items
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, StageResult, Verdict
 from tests import climbing
@@ -86,7 +86,8 @@ def test_the_review_marks_one_mistake_together_only_within_a_stage():
     exercise = catalogue.find("00.2")
     verdicts = [dataclasses.replace(failure("00.2", done), misconception="lost") for done in (2, 1, 2)]
     for partial, sizes in ((True, [1, 2]), (False, [3])):
-        answers = [groups.Answer(None, Mark(exercise, verdict, partial=partial)) for verdict in verdicts]
+        marks = [Mark(exercise, verdict, partial=partial) for verdict in verdicts]
+        answers = [groups.Answer(None, items.Answer(mark, (), "00.2", "", True, False)) for mark in marks]
         assert list(map(len, groups.Group("00", exercise, "lost", "", answers).batches)) == sizes
 
 
