@@ -18,9 +18,10 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
+from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.collect import Notebook
-from labsupport.grading.execution.orders import Code, Judgment, Order, Runner
+from labsupport.grading.execution.orders import Code, Judgment, Order, Runner, is_unproven_pass
 from labsupport.grading.journal import verdict_key
 from labsupport.grading.verdicts import Job, Verdicts
 from labsupport.lessons.catalogue import lesson_of
@@ -80,6 +81,7 @@ class Judge:
             if answers[job].mismatch and judgment.verdict.outcome is not Outcome.PASS:
                 judgment = dataclasses.replace(judgment, review=answers[job].mismatch)
             may_be_ours = judgment.verdict.outcome is Outcome.FAIL and judgment.verdict.cause is not Cause.UNFINISHED
+            may_be_ours |= is_unproven_pass(judgment, self._exercise(job.exercise))
             if may_be_ours and not self.is_remote and self._references([job.exercise]):
                 unconfirmed[job] = judgment
             else:
@@ -105,14 +107,17 @@ class Judge:
         references = self._references(sorted({job.exercise for job in failures}))
         attempts = {}
         for exercise, code in references.items():
-            lesson = self.verdicts.lessons[lesson_of(exercise)].lesson
             # One run serves the questions of a notebook. Other exercises are judged side by side.
-            is_question = any(one.id == exercise and isinstance(one, Question) for one in lesson.exercises)
-            attempts[Job(f"reference solution {lesson.number if is_question else exercise}", exercise)] = code
+            name = lesson_of(exercise) if isinstance(self._exercise(exercise), Question) else exercise
+            attempts[Job(f"reference solution {name}", exercise)] = code
         for reference_job, reference in self._trusted(attempts, pool):
             for job, failure in failures.items():
                 if job.exercise == reference_job.exercise:
                     self._store(job, dataclasses.replace(failure, reference=reference.verdict.outcome))
+
+    def _exercise(self, exercise_id: str) -> Exercise:
+        exercises = self.verdicts.lessons[lesson_of(exercise_id)].lesson.exercises
+        return next(one for one in exercises if one.id == exercise_id)
 
     def _references(self, exercises: Iterable[str]) -> dict[str, Code]:
         """Return the reference solutions of these exercises. The learners' edition of the course has none."""

@@ -101,7 +101,7 @@ class Verdicts:
         if judgment is None:
             judgment = Judgment(Verdict(exercise, answer.outcome, answer.missing, seed=seed), review=answer.mismatch)
         verdict = apply_exemption(judgment.verdict, answer)
-        if verdict.outcome is Outcome.FAIL and judgment.is_suspect:
+        if judgment.is_suspect and (verdict.outcome is Outcome.FAIL or judgment.verdict.outcome is Outcome.PASS):
             verdict = Verdict(exercise, Outcome.UNKNOWN, self._why_suspect(judgment, seed), seed=seed)
         is_seed_failure = verdict.outcome in (Outcome.FAIL, Outcome.NOT_STARTED) and judgment.passes_default_seed
         if is_seed_failure and seed_failures == "pass":
@@ -163,7 +163,7 @@ class Verdicts:
             if os.strerror(errno.EAFNOSUPPORT) in f"{judgment.review} {judgment.verdict.summary}":
                 advice = NO_SOCKETS
         return SUSPECT_FAILURE.format(
-            result="also fails" if has_failed else "gave no result",
+            result=("fails" if judgment.verdict else "also fails") if has_failed else "gave no result",
             seed=seed,
             machine=f"worker {judgment.worker}" if judgment.worker else "this machine",
             advice=advice,

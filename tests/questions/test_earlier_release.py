@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.questions.authoring import grade, labsupport
+from tests.questions.authoring import answered, grade, labsupport, save
 from tests.questions.test_journey import points
 
 
@@ -16,6 +16,12 @@ from tests.questions.test_journey import points
 def folder(tmp_path):
     shutil.unpack_archive(Path(__file__).with_name("released_by_1_6_0.tar.xz"), tmp_path)
     return tmp_path
+
+
+def test_a_pass_waits_too_if_the_solution_fails(folder):
+    [path] = (folder / "class/ada").glob("*.ipynb")
+    save(path, answered(path, {"60.4": "def acquire(owner): return owner == 'ann'"}))
+    assert grade(folder, folder / "own", status=1)["ada"]["60.4"]["verdict"] == "unknown"
 
 
 def test_a_regrade_corrects_two_wrong_marks_and_queues_a_question_whose_solution_fails(folder):

@@ -6,9 +6,11 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 from typing import Protocol, TypeVar
 
+from labsupport.checks.exercise import Exercise
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.questions.question import Question
 
 Key = TypeVar("Key")
 
@@ -72,7 +74,7 @@ class Judgment:
         review: A reason to think that the answer passes in the learner's notebook, or an empty string.
         course: The `fingerprint` of the course version that produced the verdict. It is set in the journal, and is
             empty in migrated verdicts.
-        reference: For a failure, the outcome of the reference solution, which was judged afterward on the same machine.
+        reference: For a failure or an `is_unproven_pass`, the outcome of the reference solution on the same machine.
             It is None if the reference solution was not judged.
         worker: The name of the remote worker that judged the reference solution, or an empty string.
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
@@ -101,6 +103,15 @@ class Judgment:
     def is_provisional(self) -> bool:
         """Return whether the grader's environment may have caused this result, so that the next run judges it again."""
         return self.verdict.outcome is Outcome.UNKNOWN or self.is_suspect or bool(self.review)
+
+
+def is_unproven_pass(judgment: Judgment, exercise: Exercise) -> bool:
+    """Return whether a pass counts only if the reference solution passes too.
+
+    If the solution of an earlier release's question fails from top to bottom, its test may pass a wrong answer.
+    """
+    is_untried = isinstance(exercise, Question) and not exercise.measured.has_passed
+    return is_untried and judgment.verdict.outcome is Outcome.PASS
 
 
 @dataclasses.dataclass(frozen=True)

@@ -23,13 +23,14 @@ import celery
 from celery.exceptions import Reject, SecurityWarning
 
 from labsupport.errors import LabError, ServiceError, SetupError
-from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings
+from labsupport.grading.execution.orders import Judgment, Order, Reply, Settings, is_unproven_pass
 from labsupport.grading.execution.pace import every
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.fingerprint import fingerprint
 from labsupport.grading.remote.addresses import Servers
 from labsupport.grading.remote.broker import TASK, Broker
 from labsupport.grading.remote.store import RENEW_INTERVAL_S, Peer, Store
+from labsupport.lessons.catalogue import defined_in
 from labsupport.node.verdict import Outcome
 from labsupport.processes import orphans
 
@@ -53,6 +54,7 @@ class Worker:
 
     def __init__(self, servers: Servers, settings: Settings, jobs: int) -> None:
         self._settings = settings
+        self._exercises = {one.id: one for module in settings.modules for one in defined_in(module).exercises}
         self._jobs = jobs
         self._peer = Peer.here("worker", fingerprint(settings.modules))
         self._broker = Broker(servers, self._peer.course)
@@ -172,6 +174,7 @@ class Worker:
         """
         # The grader discards a failure on an overloaded machine anyway.
         failed = [name for name, one in judgments.items() if one.verdict.outcome is Outcome.FAIL and not one.starved]
+        failed += [name for name, one in judgments.items() if is_unproven_pass(one, self._exercises[name])]
         solutions = {exercise: order.references[exercise] for exercise in failed if exercise in order.references}
         reply = self._execute(dataclasses.replace(order, exercises=solutions, references={})) if solutions else None
         found = {}
