@@ -20,8 +20,8 @@ def folder(tmp_path):
 
 def test_a_pass_waits_too_if_the_solution_fails(folder):
     [path] = (folder / "class/ada").glob("*.ipynb")
-    save(path, answered(path, {"60.4": "def acquire(owner): return owner == 'ann'"}))
-    assert grade(folder, folder / "own", status=1)["ada"]["60.4"]["verdict"] == "unknown"
+    save(folder / "class/cy" / path.name, answered(path, {"60.4": "def acquire(owner): return owner == 'ann'"}))
+    assert grade(folder, folder / "own", status=1)["cy"]["60.4"]["verdict"] == "unknown"
 
 
 def test_a_regrade_corrects_two_wrong_marks_and_queues_a_question_whose_solution_fails(folder):
