@@ -17,7 +17,7 @@ from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.added_cells import added_or_edited
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.attempts import Attempt
-from labsupport.grading.assembly.written import written_answers
+from labsupport.grading.assembly.written import prose_cells, written_answers
 from labsupport.grading.collect import MAX_VERSIONS
 from labsupport.grading.intake import archives, ungraded
 from labsupport.grading.intake.reader import CELL_ID
@@ -126,7 +126,9 @@ def _answers(pristine: Pristine, path: Path) -> set[tuple[str, ...]] | None:
             for attempt in (Attempt(answer.parts, answer.files, answer.code), *answer.alternatives):
                 sources = [*(part.source for part in attempt.parts), *attempt.files.values()]
                 found.add((answer.exercise, *sources, *_modules_beside(path, sources)))
-    found |= {(one.cell, one.text) for one in written_answers(pristine.prose, document.prose) if one.text}
+    found |= {
+        (one.cell, one.text) for one in written_answers(pristine.prose, prose_cells(pristine, document)) if one.text
+    }
     if any(map(is_written, pristine.lesson.exercises)):  # Any added or edited cell can be part of such an answer.
         found |= {(cell.source,) for cell, _ in added_or_edited(pristine, document.in_order, code=())}
     return found

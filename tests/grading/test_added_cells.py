@@ -108,3 +108,16 @@ def test_what_an_edition_changes_is_no_edit(tmp_path, selection):
         assert list(added_cells.added_or_edited(pristine, submitted, ())) == [], name
         compared += given.in_order != submitted
     assert compared > 2
+
+
+def test_an_answer_in_a_code_cell_without_its_tags_is_shown():
+    cells = [*GIVEN[:-1], new_code_cell("print('mine')") | {"id": "how"}]
+    assert answers(cells)["how"].text == "print('mine')"
+
+
+def test_an_overwritten_cell_stays_in_one_piece_and_a_small_edit_is_marked():
+    def edited(source):
+        return pages.environment().filters["written"](answers([GIVEN[0] | {"source": source}, *GIVEN[1:]])["why"])
+
+    assert "<ins>A node is spare</ins>" in edited("A node is spare")
+    assert "Why?<ins> A node is spare</ins>" in edited("# Quiz\nWhy? A node is spare")

@@ -93,6 +93,18 @@ def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp
                 assert MINE in Markup(page).striptags(), name
 
 
+def test_a_notebook_without_cell_ids_gets_a_final_zero_only_if_it_is_untouched(course, tmp_path):
+    def without_ids(cells):
+        for cell in cells:
+            del cell["id"]
+
+    learners = {"blank": [], "one answer": [edit("when", MINE)], "no cell": [list.pop]}
+    submit(tmp_path, course, {name: [*edits, without_ids] for name, edits in learners.items()})
+    assert to_mark(grade(tmp_path, course, status=1)) == {"blank": [], "one answer": ALL, "no cell": ["60.4"]}
+    pages = (tmp_path / "out" / "learners").iterdir()
+    assert sum("its cell is missing" in page.read_text("utf-8") for page in pages) == 1
+
+
 def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
     in_colab = text(f"![](data:image/png;base64,{picture('teal', (300, 300), 'BMP')})\n\n{MINE}")
     cells = [nbformat.from_dict(pasted(picture("navy"))), in_colab, nbformat.v4.new_raw_cell("a\n  *b*")]

@@ -64,7 +64,7 @@ def read_written(
     Args:
         code: The sources of the cells that answer the exercises with tests.
     """
-    parts = _parts(pristine.prose, document.prose)
+    parts = _parts(pristine.prose, prose_cells(pristine, document))
     if not parts:
         return (), ()
     # Cells can be equal, so they are told apart by their identity.
@@ -86,6 +86,13 @@ def read_written(
             answer._replace(cells=cells, position=first, last_position=max(places, default=None), digest=digest)
         )
     return tuple(answers), tuple(_added(changed, positions, questions, shrinker))
+
+
+def prose_cells(pristine: Pristine, document: Document) -> list[Cell]:
+    """Return `Document.prose`, with the questions' code cells from which an editor has removed the tags."""
+    questions = {cell.id for cell in pristine.prose if WRITTEN_ANSWER in cell.tags}
+    tagged = set(map(id, document.prose))
+    return [cell for cell in document.in_order if id(cell) in tagged or cell.id in questions]
 
 
 def _added(
@@ -150,20 +157,25 @@ def _parts(given: Sequence[Cell], submitted: Sequence[Cell]) -> dict[int, list[_
     return parts
 
 
-def to_mark(pristine: Pristine, document: Document, answers: Sequence[WrittenAnswer]) -> Iterator[Assembled]:
+def to_mark(
+    pristine: Pristine, document: Document, answers: Sequence[WrittenAnswer], added: Sequence[AddedCell]
+) -> Iterator[Assembled]:
     """Yield the written answers that earn points. Only an untouched placeholder can get 0 without the instructor.
 
     `term.misplaced` sends even that to the instructor, if the notebook has an added cell.
     """
     texts = {one.cell: one.text for one in answers}
-    present = {cell.id for cell in document.prose}
+    with_id = {cell.id for cell in prose_cells(pristine, document)}
+    present = with_id | {one.cell for one in answers if one.position is not None}
+    # Without its ID, a cell is known only by its place, which proves a blank only if the learner has written nothing.
+    certain = with_id if added else present
     placeholders = {cell.id for cell in pristine.prose if TEXT_STUB in cell.source or CODE_STUB in cell.source}
     for one in pristine.lesson.exercises:
         if not (isinstance(one, Question) and is_written(one)):
             continue
         if text := texts.get(one.cell):
             yield Assembled(one.id, code=text, missing=BY_HAND, outcome=Outcome.UNKNOWN, is_written=True)
-        elif one.cell in present & placeholders:
+        elif one.cell in certain & placeholders:
             yield Assembled(one.id, missing=BLANK)
         else:
             problems = () if one.cell in present else (NO_CELL,)

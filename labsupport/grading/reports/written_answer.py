@@ -76,7 +76,12 @@ def _differences(original: str, edited: str) -> Iterator[Markup]:
     old, new = WORD.findall(original), WORD.findall(edited)
     if max(len(old), len(new)) > MAX_COMPARED_WORDS:
         old, new = original.splitlines(keepends=True), edited.splitlines(keepends=True)
-    for change, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, old, new).get_opcodes():
+    changes = difflib.SequenceMatcher(None, old, new).get_opcodes()
+    kept = sum(len("".join(old[start:end]).strip()) for change, start, end, _, _ in changes if change == "equal")
+    if kept < len(original) / 2:  # The few words that an overwritten cell has in common would chop up the new text.
+        old = [f"{original}\n"]
+        changes = [("replace", 0, 1, 0, len(new))]
+    for change, old_start, old_end, new_start, new_end in changes:
         removed, inserted = "".join(old[old_start:old_end]), "".join(new[new_start:new_end])
         if change == "equal":
             yield Markup.escape(inserted)
