@@ -71,6 +71,15 @@ def test_keys_that_are_pressed_during_a_save_reach_the_next_page_unsaved(out, gr
     assert lines(out)[2] == "Cy,00.1,,,Too long,0.5"
 
 
+def test_a_comment_that_is_typed_ahead_without_a_mark_stays_a_comment(group):
+    group.keyboard.type("1")
+    with slow_save(group):
+        group.keyboard.press("Tab")
+        group.keyboard.type("2 cases fail")
+    expect(group.get_by_label("Comment")).to_have_value("2 cases fail")
+    expect(group.get_by_label("Mark for each answer")).to_have_value("")
+
+
 def test_an_enter_that_was_typed_ahead_marks_no_unseen_answer(out, group):
     group.keyboard.type("1")
     with slow_save(group):

@@ -93,7 +93,7 @@ function typeAhead(event) {
 
 // Put the keys into the new page's fields. Enter is not repeated, because a mark must be for work that was on the screen.
 function enterTypedAhead() {
-  const [line, ...later] = typedAhead.trimStart().split("\n");
+  const [line, ...later] = typedAhead.replace(/^[\n ]+/, "").split("\n");
   const texts = line.split("\t");
   const fields = all(".panel :is(input, textarea)").filter(field => field.checkVisibility());
   const start = fields.indexOf(document.activeElement);
