@@ -63,8 +63,8 @@ PHRASES = {
         "empty or change your mark, or select Accept to keep it",
     ),
     "settle_loss": Phrase(
-        "if a spreadsheet has saved over that, restore it in the review; if you deleted it, pass --accept LEARNER",
-        "restore that, or select Accept if you deleted it",
+        "if a spreadsheet has saved over that, restore it in the review; if you changed it, pass --accept LEARNER",
+        "restore that, or select Accept if you changed it",
     ),
     "in_changes": Phrase(" in changes.csv", ""),
     "or_changes": Phrase(" or changes.csv", " or your decision"),

@@ -238,8 +238,17 @@ class Desk:
             # A decision's identity includes its values, so the rest of the line would count as newly written.
             before, after = (one.identities(key, ("mark", "late")) for one in (self.term.changes, changes))
             found |= {new: present.get(old) for old, new in zip(before, after, strict=False) if new != old}
-            # Otherwise, removing the mark from a doubtful answer would let its comment make a 0 final.
-            if changes.is_comment_decisive(key) and not self.term.changes.is_comment_decisive(key):
+        return found
+
+    def _remarks(self, changes: instructor.Adjustments, table: ChangesTable, keys: Iterable[Key]) -> Bindings:
+        """Return the `bindings` with which a comment that outlasts the rest of its line settles nothing.
+
+        Otherwise, taking the mark from a doubtful answer would let its comment make a 0 final.
+        """
+        found: Bindings = {}
+        for key in keys:
+            is_unchanged = table.lines.get(key, {}).get("comment") == self.table.lines.get(key, {}).get("comment")
+            if is_unchanged and changes.is_comment_decisive(key) and not self.term.changes.is_comment_decisive(key):
                 found[changes.remark(key)] = ()
         return found
 
@@ -266,6 +275,7 @@ class Desk:
         table, changes = self._parsed(contents)
         if lost := [name for (name, scope), cells in lines.items() if cells and (name, scope) not in table.lines]:
             raise LearnerError(f"{path.name} cannot hold the name {lost[0]!r}.", do="rename the file, and grade it")
+        remarks = {} if noted is not None else self._remarks(changes, table, lines)  # An undo brings its own.
         write_atomically(path, contents)
         state = _states([path])
         record = self.term.reviewed
@@ -276,7 +286,7 @@ class Desk:
                 record.put(key, line)
             if self.term.renew(changes, renewed, shown):
                 self._record_state = _states(self._inputs)
-            self._rebind(restored)
+            self._rebind(remarks | restored)
             self._apply(table, changes, lines)
             self._bind_lateness(lines)
             record.follow(lines, table, changes)

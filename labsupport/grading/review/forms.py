@@ -402,7 +402,10 @@ def recover(desk: Desk, form: Form) -> Saved:
     losses, stamp = lost(desk, Item(desk, form["learner"], form["assignment"]) if form["learner"] else None)
     if form["lost"] != stamp or not losses:
         raise Stale
-    lines = {loss.key: desk.table.lines.get(loss.key, {}) | loss.cells for loss in losses}
+    lines = {}
+    for loss in losses:
+        cells = desk.table.lines.get(loss.key, {}) | loss.cells
+        lines[loss.key] = {column: text for column, text in cells.items() if text}
     before = _Snapshot(desk, lines)
     desk.save(lines, renewed={}, shown={}, restored=dict(desk.term.reviewed.bindings(losses)))
     message = "The decision was restored." if len(losses) == 1 else f"The {len(losses)} decisions were restored."

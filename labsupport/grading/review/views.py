@@ -22,6 +22,7 @@ from labsupport.grading.review import forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
+from labsupport.grading.term import reviewed
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
@@ -163,6 +164,7 @@ def _described(cells: Cells) -> str:
         words["points"] = "excused"
     elif spreadsheets.number(cells.get("points", "")) == 0:
         words["points"] = "confirmed"
+    words |= {name: f"no {reviewed.NOUNS.get(name, name)}" for name, text in cells.items() if not text}
     return "; ".join(text.format(cells[name]) for name, text in words.items() if name in cells)
 
 

@@ -377,7 +377,9 @@ class Ledger:
                 key = (learner.name, name)
                 vanished.discard(key)
                 old = rows.get(name, Row())
-                step = _next(old, paper, edits[name], in_lms.get(key), accepted.includes(*key), lost.get(key))
+                # An export forgets a vanished decision for good, so accept_changes does not cover that.
+                is_forced = accepted.names(*key) if key in lost else accepted.includes(*key)
+                step = _next(old, paper, edits[name], in_lms.get(key), is_forced, lost.get(key))
                 rows[name], holds, why, kept = step
                 problems += [f"{learner.name}: {line}" for line in kept]
                 if old.has_former_rules and (rows[name].shown, rows[name].work) == (old.shown, old.work):

@@ -40,7 +40,7 @@ from labsupport.grading.term.class_lists import ClassLists, name_of
 from labsupport.grading.term.downloads import Download, Downloads
 from labsupport.grading.term.filing import Filing
 from labsupport.grading.term.ledger import Ledger
-from labsupport.grading.term.selection import ALL, Selection
+from labsupport.grading.term.selection import Selection
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import lesson_of
@@ -419,8 +419,7 @@ class Term:
     def recall(self, filed: Filed) -> None:
         """Relate the work to the previous results, and to the options that name marks."""
         names = [assignment.name for assignment, _ in filed.folders]
-        accept = [ALL] if self.policy.accept_changes else self._options.accept
-        self._accepted = Selection("--accept", accept, filed.owners, names)
+        self._accepted = Selection("--accept", self._options.accept, filed.owners, names, self.policy.accept_changes)
         removed = {key for text in self._to_remove for key in self._former_learners(text)}
         self.ledger.recall(filed, Selection("--reconfirm", self._options.reconfirm, filed.owners, names), removed)
         regraded = self.in_focus if self._options.regrade else ()

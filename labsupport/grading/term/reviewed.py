@@ -1,8 +1,9 @@
 """Remember what the review has written into changes.csv, and notice when a value vanishes from there.
 
 A spreadsheet that had the table open saves its older copy over the review's decisions. That looks just like a line
-which the instructor has deleted, so the mark waits until the value is restored or its absence is accepted. An edited
-value applies, and so does a removal in the review. A folder of an earlier format has no such record, and nothing waits.
+which the instructor has deleted, so the mark waits until the value is restored or its absence is accepted. It also
+waits if a value returns that the review has replaced or removed. Any other edited value applies. A folder of an earlier
+format has no such record, and nothing waits.
 
 The record is a file of its own, because a changed ledger makes each assistant's review read the whole term again.
 """
@@ -17,6 +18,7 @@ from typing import NamedTuple
 
 from labsupport.files import write_atomically
 from labsupport.grading import records
+from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.changes_table import DECISION_COLUMNS, Cells, ChangesTable, Key
 from labsupport.grading.intake.instructor import NO_CHANGE, Adjustments, split_scope
 from labsupport.grading.intake.submissions import Owner
@@ -24,6 +26,7 @@ from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import Kind, Reason
 from labsupport.grading.results import Hold, HoldReason, Results
 from labsupport.grading.term.downloads import RECORD
+from labsupport.grading.term.submitted import short_hash
 
 FILE_NAME = f"{RECORD}/reviewed.json"
 # Without its consent, a mark that has not been exported waits anyway.
@@ -40,8 +43,10 @@ class Line:
     """The values that the review has written into one line.
 
     Attributes:
+        cells: The values by column. One that the review has removed is empty.
         bound: The work that they were written for. See `Adjustments.bound`.
         settled: The marks that were exported without its lost values, if the line concerns several.
+        replaced: The `_digest` of each value that the review has replaced or removed, by column.
     """
 
     learner: str
@@ -49,6 +54,7 @@ class Line:
     cells: dict[str, str]
     bound: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
     settled: tuple[tuple[str, ...], ...] = ()
+    replaced: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,12 +93,15 @@ class Reviewed:
         """Note the review's edit of a line. Its lost values stay lost, unless the edit replaces them."""
         line = self.lines.get(key, Line(*key, {}))
         cells = dict(line.cells)
+        replaced = dict(line.replaced)
         for column in DECISION_COLUMNS:
-            if before.get(column) != after.get(column):
-                cells.pop(column, None)
-                if column in after and column != UNWATCHED:
-                    cells[column] = after[column]
-        self.put(key, dataclasses.replace(line, cells=cells))
+            if before.get(column) != after.get(column) and column != UNWATCHED:
+                cells[column] = after.get(column, "")
+                older = set(replaced.get(column, ()))
+                if column in before:
+                    older.add(_digest(before[column]))
+                replaced[column] = tuple(sorted(older - {_digest(cells[column])}))
+        self.put(key, dataclasses.replace(line, cells=cells, replaced=replaced))
 
     def put(self, key: Key, line: Line | None) -> None:
         """Replace the record of a line."""
@@ -107,15 +116,22 @@ class Reviewed:
         for key in self.lines.keys() & set(keys):
             line = self.lines[key]
             present = table.lines.get(key, {})
-            missing = _missing(line.cells, present)
-            cells = missing | {column: present[column] for column in line.cells if column in present}
+            missing = _missing(line, present)
+            cells = {}
+            replaced = {}
+            for column, text in line.cells.items():
+                if column in missing or _digest(present.get(column, "")) == _digest(text):
+                    cells[column] = text
+                    replaced[column] = line.replaced.get(column, ())
+                elif text and column in present:  # The table has been edited since, so it is not an older copy.
+                    cells[column] = present[column]
             bound = dict(line.bound) if missing else {}
             bound |= {one: bindings[one] for one in changes.identities(key, DECISION_COLUMNS) if one in bindings}
-            self.put(key, Line(*key, cells, bound, line.settled if missing else ()))
+            self.put(key, Line(*key, cells, bound, line.settled if missing else (), replaced))
 
     def losses(self, table: ChangesTable, changes: Adjustments, assignments: Iterable[Assignment]) -> list[Loss]:
         """Return the values that have vanished from `table`. `changes` must be bound to the term's learners."""
-        suspects = {key: line for key, line in self.lines.items() if _missing(line.cells, table.lines.get(key, {}))}
+        suspects = {key: line for key, line in self.lines.items() if _missing(line, table.lines.get(key, {}))}
         assignments = list(assignments)
         named = _named(suspects.values(), changes)
         found = []
@@ -125,7 +141,7 @@ class Reviewed:
             for owner in named[name, scope]:  # The instructor may have replaced the name by an ID.
                 for spelling in changes.spellings(owner, scope):
                     present |= table.lines.get((spelling, scope), {})
-            if missing := _missing(line.cells, present):
+            if missing := _missing(line, present):
                 learners = {owner.name for one in (name, *_authors(missing)) for owner in named[one, scope]}
                 subject, _ = split_scope(scope)
                 affected = [one.name for one in assignments if subject in ("", one.name, *one.parts, *one.ids)]
@@ -149,7 +165,8 @@ class Reviewed:
             final = [mark for mark in marks if papers[mark].is_final]
             if final and final == marks:
                 cells = {column: text for column, text in line.cells.items() if column not in loss.cells}
-                self.put(loss.key, dataclasses.replace(line, cells=cells, settled=()))
+                replaced = {column: older for column, older in line.replaced.items() if column in cells}
+                self.put(loss.key, dataclasses.replace(line, cells=cells, settled=(), replaced=replaced))
             else:
                 self.put(loss.key, dataclasses.replace(line, settled=(*line.settled, *final)))
 
@@ -167,11 +184,19 @@ def holds(losses: Sequence[Loss], table: Path) -> dict[MarkKey, Hold]:
     }
 
 
-def _missing(written: Cells, present: Cells) -> Cells:
-    """Return the written values that a line has neither kept nor replaced."""
-    replacements = present.keys() - written.keys()
-    absent = [column for column in written if column not in present]
-    return {column: written[column] for column in absent if ALTERNATIVES.get(column) not in replacements}
+def _missing(line: Line, present: Cells) -> Cells:
+    """Return the written values that the table has neither kept nor replaced by a new one."""
+    returned = {column for column, text in present.items() if _digest(text) in line.replaced.get(column, ())}
+    written = {column for column, text in line.cells.items() if text}
+    replacements = present.keys() - written - returned
+    absent = {column for column in written - present.keys() if ALTERNATIVES.get(column) not in replacements}
+    return {column: text for column, text in line.cells.items() if column in absent | returned}
+
+
+def _digest(text: str) -> str:
+    """Return a hash of a value, which stays the same if a spreadsheet writes the number in another way."""
+    number = spreadsheets.number(text)
+    return short_hash(text if number is None else f"{number:g}")
 
 
 def _authors(cells: Cells) -> list[str]:

@@ -14,13 +14,22 @@ ALL = "all"
 class Selection:
     """A set of marks, each named as "all", "ASSIGNMENT", "LEARNER" or "LEARNER:ASSIGNMENT".
 
+    Args:
+        is_all: Whether term.toml selects every mark, including those that `asked` does not name.
+
     Raises:
         LearnerError: A name fits no learner, or several.
     """
 
     def __init__(
-        self, option: str, asked: Sequence[str], owners: Iterable[Owner], assignments: Collection[str]
+        self,
+        option: str,
+        asked: Sequence[str],
+        owners: Iterable[Owner],
+        assignments: Collection[str],
+        is_all: bool = False,
     ) -> None:
+        self._is_all = is_all
         self._pairs: set[tuple[str, str]] = set()
         index = index_of(owners if asked else ())
         for text in asked:
@@ -38,4 +47,8 @@ class Selection:
 
     def includes(self, learner: str, assignment: str) -> bool:
         """Return whether one learner's mark for one assignment is selected."""
+        return self._is_all or self.names(learner, assignment)
+
+    def names(self, learner: str, assignment: str) -> bool:
+        """Return whether the option itself selects that mark."""
         return not self._pairs.isdisjoint([(learner, assignment), (learner, ALL), ("", assignment), ("", ALL)])

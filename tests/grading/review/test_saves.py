@@ -101,12 +101,12 @@ def test_generated_saves_undos_and_overwrites(grade, seed):
         if rng.random() < 0.25:
             table.write_bytes(in_spreadsheet)
             stale = values(review)
-            vanished = {key: text for key, text in after.items() if key not in stale}
+            vanished = {key for key, _ in after.items() ^ stale.items()}
             for one in assistants:
                 assert queue(one) == sorted({name for name, _, _ in vanished})
             if vanished:
                 review.post("recover", fields(review.page("queue")))
-            assert values(review) == stale | vanished
+            assert values(review) == after
             assert not any(map(queue, assistants))
             in_spreadsheet = table.read_bytes()
 
@@ -211,6 +211,22 @@ def test_a_comment_that_a_removal_leaves_settles_no_doubtful_answer(grade, typed
     assert grade().points == {"bo": 3}
 
 
+@pytest.mark.parametrize(
+    ("typed", "field"),
+    [({"mark-00.1": "2", "comment-00.1": "Fine"}, "mark-00.1"), ({"confirmed": "on", "comment": "Fine"}, "confirmed")],
+)
+def test_a_comment_beside_an_emptied_field_settles_no_doubtful_answer(grade, typed, field):
+    review = Review(grade({f"bo/{FIRST}": UNJUDGED}).out)
+    review.decide("bo", typed)
+    before = review.papers()
+    review.post("undo", {"undo": review.decide("bo", {field: ""}).undo})
+    assert review.papers() == before
+    review.decide("bo", {field: ""})
+    assert queue(review) == ["bo"] and not grade().points
+    review.decide("bo", typed)
+    assert grade().points
+
+
 def test_the_confirmation_says_what_an_undo_means_for_an_exported_mark(grade):
     review = Review(grade(FILES).out)
     assert "queue" not in review.post("undo", {"undo": review.decide("bo", {"mark-00.1": "2"}).undo}).message
@@ -265,6 +281,28 @@ def test_accepting_settles_a_deleted_line_for_good(grade, overwritten, way):
         None, *(["--accept", "bo"] if way == "option" else []), lines="bo,00,,,,,,,,3" if way == "column" else None
     )
     assert done.points["bo"] == grade(lines="").points["bo"] == 3
+
+
+def test_accept_changes_does_not_forget_a_vanished_line(grade, overwritten):
+    assert grade(policy="accept_changes = true").points == {"ada": 3, "cy": 3}
+    assert grade(None, "--accept", "bo").points["bo"] == 3
+
+
+@pytest.mark.parametrize(("newer", "shown", "points"), [("2", "mark 2", 5), ("", "no mark", 3)])
+def test_an_older_value_that_returns_waits_and_a_new_one_applies(grade, newer, shown, points):
+    review = Review(grade(FILES).out)
+    review.decide("bo", {"mark-00.1": "1.50"})
+    review.decide("bo", {"mark-00.1": newer})
+    older = "bo,00.1,,,,,,,1.5"
+    assert "bo" not in grade(lines=older).points
+    assert f"bo, 00.1: {shown}" in review.page("queue")
+    review.post("recover", review.form("bo"))
+    assert grade().points["bo"] == points
+    assert "bo" not in grade(lines=older).points
+    assert grade(None, "--accept", "bo").points["bo"] == grade().points["bo"] == 4.5
+    review.decide("bo", {"mark-00.1": "2"})
+    assert grade(lines="bo,00.1,,,,,,,1").points["bo"] == 4
+    assert grade(lines=older).points["bo"] == 4.5
 
 
 def test_a_comment_does_not_settle_a_vanished_mark(grade, overwritten):
