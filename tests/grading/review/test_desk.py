@@ -42,8 +42,8 @@ def test_two_assistants_see_the_marks_that_grade_computes(grade, seed):
         review = rng.choice(assistants)
         learner = rng.choice(["ada", "bo", "cy", "di"])
         typed = {name: rng.choice(choices[name]) for name in rng.sample(sorted(choices), 2)}
-        saved = review.decide(learner, typed | {"comment-00.2": f"step {step}"}, "week")
-        if rng.random() < 0.2 and saved.undo:  # A learner without work has no field for the comment.
+        saved = review.decide(learner, typed | dict.fromkeys(["comment", "comment-00.2"], f"step {step}"), "week")
+        if rng.random() < 0.2:
             rng.choice(assistants).post("undo", {"undo": saved.undo})
         if rng.random() < 0.15:
             review.post("export")
