@@ -432,17 +432,6 @@ class Gradebook:
         name = best.owner.name
         if others and is_stop(best.lesson):
             warnings.append(f"{name}: submitted several versions of the tour, and the best answer to each task counts")
-        elif others:
-            labels = [_version(one) for one, _ in distinct.values()]
-            if len(set(labels)) < len(labels):
-                labels = [f"{_version(one)} (ID {one.hand_in.id})" for one, _ in distinct.values()]
-            names = ", ".join(
-                f"{label} with {other.points:g}" for label, (_, other) in zip(labels[1:], others, strict=True)
-            )
-            warnings.append(
-                f"{name}: submitted several notebooks for lesson {best.lesson}, and the best one counts: "
-                f"{labels[0]} with {paper.points:g} points, not {names}"
-            )
         warnings += [f"{name}: {line}" for line in best.odd]
         warnings += [about(f"{name}: {mark.exercise.id}", line) for mark in paper.marks for line in mark.lines]
         files = [one.hand_in for one, _ in ranked] + [one.hand_in for one in unreadable]
@@ -477,7 +466,7 @@ class Gradebook:
             if mark.is_by_hand and not is_same:
                 reason = Reason(Kind.UNREAD_VERSION, version=other.label, exercise=mark.exercise.id)
                 unread.setdefault((mark.exercise.id, mark.answer), reason)
-        return records.replace(
+        paper = records.replace(
             paper,
             files=tuple(dict.fromkeys(files)),
             review=reasons,
@@ -485,6 +474,9 @@ class Gradebook:
             is_settled=paper.is_settled and not others and not unreadable,
             others=tuple(other for _, other in others),
         )
+        if _beats_latest(paper) and not is_stop(best.lesson):
+            warnings.append(_several_notebooks([(best, paper), *others]))
+        return paper
 
     def _papers(self, assignment: Assignment, notebooks: Sequence[Notebook], folder: Folder, work: Work) -> list[Paper]:
         """Return the result that each version of one lesson earns."""
@@ -578,6 +570,27 @@ class Gradebook:
             advice += PASS_WORKSHEET
         why = file.unread_time or "the download does not show it"
         return Reason(Kind.NEEDS_TIME, name=assignment.name, why=why, percent=lateness.percent, advice=advice)
+
+
+def _beats_latest(paper: Paper) -> bool:
+    """Return whether it is decided that the latest version earns less than an earlier one."""
+    if not paper.others or paper.open or any(change.lapsed for change in paper.changes):
+        return False
+    latest = max((*paper.others, paper), key=lambda one: one.number)
+    return latest.points < paper.points
+
+
+def _several_notebooks(ranked: Sequence[tuple[Notebook, Paper]]) -> str:
+    """Return the warning that says which of these versions counts."""
+    (best, paper), *others = ranked
+    labels = [_version(one) for one, _ in ranked]
+    if len(set(labels)) < len(labels):
+        labels = [f"{_version(one)} (ID {one.hand_in.id})" for one, _ in ranked]
+    names = ", ".join(f"{label} with {other.points:g}" for label, (_, other) in zip(labels[1:], others, strict=True))
+    return (
+        f"{best.owner.name}: submitted several notebooks for lesson {best.lesson}, and the best one counts: "
+        f"{labels[0]} with {paper.points:g} points, not {names}"
+    )
 
 
 def _version(one: Notebook) -> str:

@@ -33,7 +33,14 @@ def contenders(counted: Paper, other: Paper) -> list[Mark]:
         is_open = any(mark is one for one in undecided)
         return dataclasses.replace(mark.change, mark=mark.exercise.points, is_limit=False) if is_open else mark.change
 
-    return undecided if _changed(other, at_best).points > counted.points else []
+    best = _changed(other, at_best)
+    if best.points > counted.points:
+        return undecided
+    # Optional exercises add nothing to a lesson that has its maximum, but they can make up for another lesson.
+    is_tie = best.points == counted.points and best.late_percent <= counted.late_percent
+    awards_more = sum(mark.awarded for mark in best.marks) > sum(mark.awarded for mark in counted.marks)
+    has_optional = any(mark.exercise.id in other.lesson.rules.optional for mark in other.marks)
+    return [mark for mark in undecided if mark.is_unmarked] if has_optional and is_tie and awards_more else []
 
 
 def is_harmless(lapsed: Lapsed, counted: Paper, versions: Sequence[Paper]) -> bool:

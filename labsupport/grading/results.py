@@ -19,7 +19,7 @@ from labsupport.grading.intake.instructor import Adjustment, Lapsed
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reasons import about, joined
+from labsupport.grading.reasons import Kind, about, joined, kind_of
 from labsupport.lessons.catalogue import STOP_OF_TASK
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.questions.question import BY_HAND
@@ -94,6 +94,11 @@ class Mark:
     def is_unmarked(self) -> bool:
         """Whether this is a written answer that still needs its mark."""
         return self.is_by_hand and not (self.change.award or self.is_excused)
+
+    @property
+    def is_unread(self) -> bool:
+        """Whether this written answer has no mark of its own, even if it is final by `Folder.former_points`."""
+        return self.is_unmarked or (self.is_by_hand and self.change.is_limit)
 
     @property
     def is_decided(self) -> bool:
@@ -189,6 +194,16 @@ class Paper:
     lapsed: tuple[Lapsed, ...] = ()
     others: tuple[Paper, ...] = ()
     label: str = ""
+
+    @property
+    def needs_time(self) -> bool:
+        """Whether its penalty depends on a time of submission that is not known."""
+        return any(kind_of(reason) is Kind.NEEDS_TIME for reason in self.open)
+
+    @property
+    def number(self) -> int:
+        """The number in `label`, or 0."""
+        return int(self.label.removeprefix("v") or 0)
 
     @property
     def has_work(self) -> bool:

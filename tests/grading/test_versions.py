@@ -123,6 +123,83 @@ def test_a_label_is_never_used_again(term):
     assert paper.points == 2 and paper.open
 
 
+@pytest.mark.parametrize("label", ["", "v1"])
+def test_a_mark_and_a_comment_stay_with_their_answer_if_their_version_is_removed(term, label):
+    versions = [Version("ann", day, prose=THIN) for day in (7, 8, 9)]
+    lines = f"ann,60.1,{label},1,,Copied\nann,60.2,{label},3\nann,61.1,{label},,,Off by one"
+    term.grade(versions[0], Version("ann", 7, "wrong", lesson="61"), lines=lines)
+    term.grade(Version("ann", 8, "wrong", lesson="61"))
+    term.grade(flags=["--remove", Version("ann", 7, lesson="61").name])
+    for old, new in itertools.pairwise(versions):
+        term.grade(new)
+        paper = term.grade(flags=["--remove", old.name])["ann"]
+        assert (paper.points, paper.open, paper.comments) == (4, [], ["60.1: Copied", "61.1: Off by one"])
+    assert term.decide({f"mark-60.2 {label}".strip(): "2.5"}).points == 3.5
+    term.grade(Version("ann", 10, prose=FULL))
+    paper = term.grade(flags=["--remove", versions[-1].name])["ann"]
+    assert paper.points == 1 and paper.open
+
+
+def test_an_unread_optional_answer_is_queued_if_it_could_make_up_for_another_lesson(term):
+    (term.out / "term.toml").write_text(f'{POLICY}optional = ["60.2"]')
+    term.grade(Version("ann", 9, prose=THIN), lines="ann,60.2,,1")
+    assert not term.grade(Version("ann", 11, prose="Too late."))["ann"].open
+    assert term.grade(Version("ann", 10, prose=FULL))["ann"].open
+    assert term.decide({"mark-60.2 v3": "3"}).points == 5
+
+
+def test_only_a_resubmission_that_is_decided_to_earn_less_is_warned_about(term):
+    def warned():
+        return [line.partition(":")[0] for line in term.done.results.warnings if "several notebooks" in line]
+
+    first = [Version("better", 9, "wrong"), Version("same", 9), Version("worse", 9), Version("unread", 9, prose=THIN)]
+    term.grade(*first, lines="unread,60.2,,1")
+    term.grade(
+        Version("better", 10), Version("same", 10), Version("worse", 10, "wrong"), Version("unread", 10, prose=FULL)
+    )
+    assert warned() == ["worse"]
+    term.decide({"mark-60.2 v2": "0"}, "unread")
+    assert warned() == ["unread", "worse"]
+
+
+def test_a_penalty_without_a_time_is_shown_as_the_least_one(term):
+    names = ("ann_47_100_60_quorums.ipynb", "ann_LATE_47_200_60_quorums.ipynb")
+    for name, version in zip(names, [Version("ann", 9, "wrong"), Version("ann", 12)], strict=True):
+        downloads.run(term.folder, {name: version.data(term.course)}, modules=term.modules)
+    assert "late, −10% or more" in term.review().page("mark", learner="ann", assignment="hw")
+    term.decide({"submitted": "2020-01-12 09:00"})
+    assert "late, −20%</td>" in term.review().page("mark", learner="ann", assignment="hw")
+
+
+def test_no_version_is_said_to_count_while_a_mark_waits_and_another_answer_is_unread(term):
+    worksheet = term.folder / "worksheet.csv"
+    header = (
+        "Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,"
+        "Last modified (submission),Last modified (grade),Feedback comments"
+    )
+    # Moodle does not call the second version late, so the mark waits until the deadline is settled.
+    for version in (Version("ann", 9, prose=THIN), Version("ann", 11, prose=FULL)):
+        row = f'Participant 11,ann,ann@example.org,Submitted for grading,,10,Yes,"{version.day} January 2020, 9:00",-,'
+        worksheet.write_text(f"{header}\n{row}\n")
+        files = {"ann_11_assignsubmission_file/60_quorums.ipynb": version.data(term.course)}
+        downloads.run(term.folder, files, "--class", str(worksheet), modules=term.modules)
+    page = term.review().page("mark", learner="ann", assignment="hw")
+    assert "<small>waiting</small>" in page and "<b>Leads so far</b>" in page
+
+
+def test_the_lines_of_a_submitter_who_turns_out_to_be_another_learner_are_listed_with_their_answers(term):
+    term.grade(Version("ann", 8, prose="Mine."), Version("laptop", 9, prose=THIN), lines="laptop,60.2,,1")
+    term.grade(Version("laptop", 10, prose=FULL), lines="laptop,60.2,,1\nann,60.2,,2")
+    term.decide({"mark-60.2 v2": "3"}, "laptop")
+    review = term.review()
+    review.decide("laptop", {"author-0": "ann"}, "hw")
+    with review.desk.current():
+        item = items.Item(review.desk, "ann", "hw")
+        listed = {(*key, item.labels_of(key)) for key, line in item.lines.items() if "mark" in line}
+    assert listed == {("ann", "60.2", "v1"), ("laptop", "60.2", "v2"), ("laptop", "60.2 v2", "v3")}
+    assert item.paper.points == 5
+
+
 def test_a_line_for_a_version_that_does_not_exist_yet_marks_nothing(term):
     term.grade(Version("ann", 9), lines="ann,60.2,v2,3,,Too early")
     assert term.done.status == 1 and "had no v2 when that was written" in term.done.printed
@@ -220,6 +297,8 @@ def test_a_released_term_opens_with_the_same_marks_and_gets_its_comments_back(re
 def test_a_released_term_takes_a_mark_for_its_unread_answer_and_new_work(released_term):
     term = released_term
     term.grade()
+    page = term.review().page("mark", learner="ann", assignment="hw")
+    assert "with 1 unmarked" in page and "written · ? of 3" in page
     assert term.decide({"mark-60.2 v2": "3"}).points == 6
     papers = term.grade(Version("cyd", 16, "wrong too"), Version("fay", 10, "right", FULL))
     assert (term.done.points["cyd"], term.done.points["fay"], papers["fay"].comments) == (3, 4.5, ["60.2: Good."])

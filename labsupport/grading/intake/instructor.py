@@ -273,6 +273,7 @@ class Adjustments:
         self._ambiguous: set[str] = set()
         self._of_groups: dict[tuple[str, str], list[str]] = {}
         self._newly_bound: dict[str, set[str]] = {}
+        self._same_answers: dict[str, set[str]] = {}
         self._without_version: set[Key] = set()
         self.authors: dict[tuple[str, str], list[str]] = {}
         self.bound: Mapping[str, Collection[str]] = {}
@@ -524,13 +525,19 @@ class Adjustments:
         keys = self._keys(key)
         if label := split_scope(key[1])[1]:
             number = int(label.removeprefix("v"))
-            return self._covered(keys.on_version, work.labels[number - 1 : number], NO_WORK)
+            versions = self._covered(keys.on_version, work.labels[number - 1 : number], NO_WORK)
+            return self._heirs(key, versions, work) or versions
         seen = self._seen(key, work)
+        if change.mark is None and (change.points or change.confirmed):
+            return seen
         if change.mark is None:
-            return seen if change.points or change.confirmed else self._covered(keys.on_comment, seen, work)
+            versions = self._covered(keys.on_comment, seen, work)
+            return self._heirs(key, versions, work) or versions
         if not work.version:
             return set()
         versions = self._covered(keys.on_version, work.counted & seen or work.present & seen or seen, NO_WORK)
+        if heirs := self._heirs(key, versions, work):
+            return heirs
         if work.is_reconfirmed:
             if versions and versions.isdisjoint(work.present):
                 versions.update(work.present)
@@ -539,6 +546,22 @@ class Adjustments:
                 # On a better version, a credit would turn into a deduction.
                 versions.update(one for one in unseen if work.versions[one].earned <= change.mark)
         return versions
+
+    def _heirs(self, key: Key, versions: Collection[str], work: Work) -> set[str]:
+        """Return the versions on record that have the answer of `versions`, but only if all of those were removed.
+
+        A removed file cannot be compared any more, so each run notes in `bound` which versions have the same answer.
+        """
+        is_removed = work.present.isdisjoint(versions)
+        if not is_removed and len(work.versions) < 2:
+            return set()
+        heirs: set[str] = set()
+        for version in versions:
+            identity = json.dumps([version, split_scope(key[1])[0], "same answer"])
+            same = self._same_answers.setdefault(identity, {version, *self.bound.get(identity, ())})
+            same |= work.alike(same)
+            heirs |= same & work.present
+        return heirs if is_removed else set()
 
     def _covered(self, key: str, first: Collection[str], work: Work) -> set[str]:
         """Return the work that a line applies to. A new line is bound to the work `first`."""
@@ -597,7 +620,7 @@ class Adjustments:
     def bindings(self) -> dict[str, tuple[str, ...]]:
         """The value of `bound` for the next run."""
         known = {**self.bound, **self._newly_bound}
-        found: dict[str, tuple[str, ...]] = {}
+        found = {key: tuple(sorted(same)) for key, same in self._same_answers.items() if len(same) > 1}
         for line, change in self._found.items():
             keys = self._keys(line)
             in_use = [key for key in keys if key in known and (change.comment or key != keys.on_comment)]

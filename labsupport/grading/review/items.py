@@ -62,11 +62,7 @@ class Answer(NamedTuple):
 
 def in_order(part: Paper) -> list[Paper]:
     """Return the results of all versions of one lesson, in the order of their labels."""
-    return sorted([part, *part.others], key=_number)
-
-
-def _number(version: Paper) -> int:
-    return int(version.label.removeprefix("v") or 0)
+    return sorted([part, *part.others], key=lambda one: one.number)
 
 
 class Item:
@@ -114,14 +110,14 @@ class Item:
         found: list[Answer] = []
         for pairs in same.values():
             best, mark = pairs[0]
-            versions = sorted((version for version, _ in pairs), key=_number)
+            versions = sorted((version for version, _ in pairs), key=lambda one: one.number)
             taken = {one.scope for one in found}
             scope = self._line_about(mark, taken) or self._free_scope(best, mark, everything, is_only=len(same) == 1)
             labels = ", ".join(one.label for one in versions) if len(same) > 1 else ""
             counts = best is part
             can_win = not counts and any(own in resubmissions.contenders(part, one) for one, own in pairs)
             found.append(Answer(mark, tuple(version for version, _ in pairs), scope, labels, counts, can_win))
-        return sorted(found, key=lambda answer: min(map(_number, answer.versions)))
+        return sorted(found, key=lambda answer: min(one.number for one in answer.versions))
 
     def _line_about(self, mark: Mark, taken: set[str]) -> str:
         """Return the scope of the learner's line about an answer, or an empty string. One with a mark is first."""
@@ -159,6 +155,12 @@ class Item:
         """Return the label of a file's version, or an empty string if its lesson has no other version."""
         versions = (one for part in self.parts if part.others for one in (part, *part.others))
         return next((one.label for one in versions if one.version == file.work), "")
+
+    def labels_of(self, key: Key) -> str:
+        """Return the labels of the answer that a line is about, unless its scope says the same."""
+        exercise, label = split_scope(key[1])
+        labels = next((one.labels for one in self.answers_to(exercise) if key in one.mark.change.subject_of), "")
+        return "" if labels == label else labels
 
     def key(self, scope: str) -> Key:
         """Return the key of the learner's line for a scope. An existing line keeps its spelling of the name."""
@@ -266,9 +268,9 @@ class Item:
     @property
     def lines(self) -> dict[Key, Cells]:
         """All lines about this learner's assignment."""
-        own = sorted(scopes(self.assignment))
         versioned = self._desk.term.changes.versioned
-        keys = [key for one in own for scope in (one, *versioned.get(one, ())) for key in self._keys(scope)]
+        own = [scope for one in sorted(scopes(self.assignment)) for scope in (one, *versioned.get(one, ()))]
+        keys = [key for scope in own for key in self._keys(scope)]
         keys += [(name, scope) for name in self.submitters for scope in own]
         return {key: self._desk.table.lines[key] for key in keys if key in self._desk.table.lines}
 

@@ -14,7 +14,7 @@ from labsupport.errors import LearnerError
 from labsupport.grading import records
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.intake.changes_table import Cells, Key
-from labsupport.grading.reasons import Kind, Reader, kind_of, worded
+from labsupport.grading.reasons import Reader, worded
 from labsupport.grading.reports import imports, pages, prose
 from labsupport.grading.reports.upload import some
 from labsupport.grading.results import Export, Mark
@@ -94,7 +94,7 @@ def _mark(desk: Desk, query: Form) -> str:
         paper=item.paper,
         cells=cells,
         above_maximum=forms.ABOVE_MAXIMUM,
-        needs_time=bool(item.paper and any(kind_of(reason) is Kind.NEEDS_TIME for reason in item.paper.open)),
+        needs_time=bool(item.paper and item.paper.needs_time),
         is_excused=points.lower() in instructor.EXCUSED,
         is_confirmed=spreadsheets.number(points) == 0 and "late" not in cells,
         late=instructor.LATE.get(cells.get("late", "").lower()),
