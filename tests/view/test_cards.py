@@ -122,7 +122,7 @@ def test_only_the_result_itself_is_unfolded(trace):
 )
 def test_without_a_diagnosis_a_card_on_real_servers_quotes_what_is_tested(exercise_id, misconception, cases, label):
     verdict = Verdict(exercise_id, Outcome.FAIL, "wrong", misconception, situations=cases, requirement="lose no job")
-    mark = types.SimpleNamespace(exercise=catalogue.find(exercise_id), verdict=verdict)
+    mark = types.SimpleNamespace(hidden_failure=None, exercise=catalogue.find(exercise_id), verdict=verdict)
     assert f"  {label}: Lose no job." in pages._card(mark).text()
     for page in (pages._card_markup(mark), views._verdict(mark, False), views._verdict(mark, True)):
         assert f"{label}: Lose no job." in BeautifulSoup(page, "html.parser").text
