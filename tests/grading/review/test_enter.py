@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import html
+import json
 import random
 import re
 import urllib.parse
@@ -29,6 +30,15 @@ DECISIONS = [
 ]
 
 
+def rewritten(data, version):
+    """Return a notebook whose answers all differ from those of other versions. A mark covers an unchanged one."""
+    whole = json.loads(data)
+    for cell in whole["cells"]:
+        if "exercise" in cell["metadata"]["tags"]:
+            cell["source"] = "".join(cell["source"]).replace(":\n", f":\n    version = {version}\n", 1)
+    return json.dumps(whole).encode()
+
+
 def press_enter(review, learner):
     with contextlib.suppress(LearnerError):
         review.decide(learner, {})
@@ -43,7 +53,7 @@ def test_no_earlier_decision_caps_later_work(grade, seed):
     for version in range(3):
         sent = {name: (rng.choice(list(EARNED)), rng.choice(list(SHARE_KEPT))) for name in names}
         files = {
-            attempt(name, day, f"v{version}"): notebook(first_answer=answer, version=version)
+            attempt(name, day, f"v{version}"): rewritten(notebook(first_answer=answer), version)
             for name, (answer, day) in sent.items()
         }
         review = Review(grade(files, policy=DAILY).out)
