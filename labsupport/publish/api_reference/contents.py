@@ -121,7 +121,7 @@ INTERNAL_MEMBERS = {
         "crash_all"
     ),
     "Stage": "check launch_peer steps must_return went_well each_held is_held",
-    "Child": "until returned has_ended is_stopped where broke_down start_failure close worked_s is_asleep",
+    "Child": "until returned has_ended is_stopped where broke_down start_failure close worked_s is_asleep excerpt",
     "Wiretap": "is_full dropped refusing admit note_progress show_message show_about have_servers_closed is_over close",
     "Stop": "behind",
     "WireEvent": "text label is_routine",
