@@ -8,7 +8,6 @@ it has started end with it.
 from __future__ import annotations
 
 import base64
-import collections
 import contextlib
 import dataclasses
 import functools
@@ -73,9 +72,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         self._shown: set[str] = set()
         self._runs = SharedRuns()
         self._watch = Watch()
-        # One run serves several questions, so what happens during each test is kept under the ID of its cell.
-        self._samples: dict[str, list[Sample]] = collections.defaultdict(list)
-        self._exceeded_memory: set[str] = set()
+        self._stretches: list[list[Sample]] = []  # This has the load during each test or check of the current order.
+        self._exceeded_memory: set[str] = set()  # One run serves several questions, so this has their cells' IDs.
         # An error here would stop the whole class's grading. `_prepare` raises it again, for one request only.
         with contextlib.suppress(Exception):
             self._shown.update(*(self._lessons[id_].modules() for id_ in settings.first_exercises))
@@ -141,7 +139,7 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             if isinstance(question := self._exercises[exercise], Question)
         ]
         self._runs = SharedRuns(submitted, self._end_stretch)
-        self._samples.clear()
+        self._stretches.clear()
         self._exceeded_memory.clear()
         with Sandbox(self.zygote) as sandbox:
             plain = {
@@ -161,8 +159,8 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
         return judgments
 
     def _end_stretch(self, name: str) -> None:
-        """Attribute the load and the use of memory since the last call to a check, and restart the time limit."""
-        self._samples[name] += self._watch.lap()
+        """Note the load since the last call, attribute the use of memory to a check, and restart the time limit."""
+        self._stretches.append(self._watch.lap())
         if self._node_exceeded_memory:
             self._exceeded_memory.add(name)
         self._node_exceeded_memory = False
@@ -197,7 +195,6 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             with self._watch.running(order.timeout_s, answer.interrupted.set):
                 verdict = run_check(exercise, answer, seed=order.seed, lend=self.servers.lend, has_lines=False)
             self._end_stretch(name)
-            samples = self._samples.pop(name)
             was_killed = name in self._exceeded_memory or sandbox.exceeded_memory()
             self._exceeded_memory.discard(name)
             has_started = any(child.has_started for child in answer.children)
@@ -210,7 +207,9 @@ class Grader(contextlib.AbstractContextManager["Grader"]):
             verdict = dataclasses.replace(verdict, replay="")
         may_be_late = verdict.outcome in (Outcome.FAIL, Outcome.UNKNOWN) and not (order.alone and answer.is_endless)
         is_undecided = verdict.outcome is Outcome.UNKNOWN or answer.interrupted.is_set()
-        starved = may_be_late and is_scarce(samples, is_undecided)
+        # A cell that has missed a deadline can fail any question below it, at once.
+        stretches = self._stretches if isinstance(exercise, Question) else self._stretches[-1:]
+        starved = may_be_late and any(is_scarce(samples, is_undecided) for samples in stretches)
         raised = causes.exceptions(answer, verdict)
         verdict = causes.with_memory_limit(_short(verdict), was_killed, raised)
         review = causes.reason_for_review(verdict, code, bool(verdict.situations and exercise.replay), raised)
