@@ -53,9 +53,15 @@ class Cell(NamedTuple):
         return f"{found[1]}.{found[2]}" if found else ""
 
     def key(self, index: int) -> str:
-        """Return what identifies one of its statements in the other runs of the notebook, also with hidden tests."""
-        text = self.question if self.role is Role.TEST and self.question else f"{self.name} {self.source}"
-        return f"{hashlib.sha256(text.encode(errors='replace')).hexdigest()[:16]} {index}"
+        """Return what identifies one of its statements in the other runs of the notebook."""
+        from labsupport import statements  # Listing the lessons does not need this slow import.
+
+        text = self.source
+        if self.role is Role.TEST:  # Hidden tests change the index of a statement only if they are above it.
+            last = max((one.last for one in statements.statements(text)[: index + 1]), default=0)
+            text = "\n".join(statements.as_python(text).split("\n")[:last])
+        digest = hashlib.sha256(f"{self.name} {text}".encode(errors="replace")).hexdigest()
+        return f"{digest[:16]} {index}"
 
     def has(self, key: str) -> bool:
         """Return whether a `key` is that of one of its statements."""

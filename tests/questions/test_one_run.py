@@ -2,9 +2,12 @@
 
 import json
 import random
+import subprocess
+import sys
 
 import pytest
 
+from labsupport.environment import ROOT
 from labsupport.observe.child import process
 from labsupport.questions import trying
 from labsupport.questions.events import TESTED
@@ -65,6 +68,21 @@ def test_a_crash_in_an_answer_fails_all_its_tests_and_no_identical_cell_of_anoth
     quiz = Quiz(tmp_path, lesson, forks)
     assert quiz.grade(quiz.filled("f = int\nimport os\nos._exit(0)", "f = abs")) == [0, 0, 1]
     assert quiz.grade(quiz.filled("import os\nf = os._exit", "f = abs")) == [0, 0, 1]
+
+
+@pytest.mark.parametrize(("answer", "mark"), [("def g(): return len(log)", 1), ("def g(): return 0", 0)])
+def test_hidden_tests_above_a_crash_do_not_cost_the_statements_before_it(tmp_path, forks, answer, mark):
+    first = hidden("assert f(1)\nassert f(2)") + "\nlog.append(1)\nassert f(0)"
+    second = "assert g() >= 0\n" + hidden("assert g() == len(log)")
+    lesson = [
+        "import os\nlog = []",
+        solution("def f(n): return 1"),
+        first,
+        solution("def g(): return len(log)"),
+        second,
+    ]
+    quiz = Quiz(tmp_path, lesson, forks)
+    assert quiz.results(quiz.filled("def f(n): return n or os._exit(0)", answer)) == [0, mark]
 
 
 def test_each_verdict_has_its_own_output(tmp_path, forks):
@@ -163,3 +181,29 @@ def test_the_time_limit_of_grade_applies_to_each_test(tmp_path):
     options = ("--out", tmp_path / "out", "--extra", tmp_path / "own", "--json", "--timeout", 5)
     [ada] = json.loads(labsupport("grade", tmp_path / "class", *options, status=1))["learners"]
     assert [one["points"] for one in ada["lessons"][0]["exercises"]] == [1, 1, 1, 1, 0]
+
+
+OVERLOADED_AT_FIRST = """
+import pathlib, sys
+from labsupport.grading.assembly.attempts import Part
+from labsupport.grading.execution import orders, pace, worker
+from labsupport.lessons import catalogue
+
+catalogue.add_instructors_folder(pathlib.Path(sys.argv[1]))
+laps = iter([[], [(1, 100)]])  # The first lap ends when the check starts.
+pace.Watch.lap = lambda watch: next(laps, [])
+code = orders.Code((Part(sys.argv[2], "def f(): return 0"),))
+with worker.Grader(orders.Settings(("labsupport.lessons.l60_quiz.lesson",), isolated=False)) as grader:
+    for _ in range(2):
+        reply = grader.execute(orders.Order(exercises={"60.1": code, "60.2": code}))
+        print(*(f"{one.verdict.outcome.value} {one.starved}" for one in reply.judgments.values()))
+"""
+
+
+def test_an_overload_makes_the_failures_below_it_doubtful_but_none_of_the_next_notebook(tmp_path):
+    answer = code(solution("def f(): return 1"))
+    save(tmp_path / "solutions" / NAME, [answer, "assert f()", "assert f() == 1"])
+    labsupport("release", "--extra", tmp_path)
+    command = [sys.executable, "-c", OVERLOADED_AT_FIRST, tmp_path, answer.id]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert done.stdout.splitlines() == ["fail True fail True", "fail False fail False"], done.stderr
