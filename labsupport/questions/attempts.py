@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from labsupport import statements
-from labsupport.questions.names import DEFINITIONS, SERVER, Names, nodes, reads, servers_in
+from labsupport.questions.names import DEFINITIONS, Names, nodes, reads, servers_in
 from labsupport.questions.script import ANSWERS, Cell, Role, Script
 from labsupport.slicing import Position
 
@@ -26,7 +26,7 @@ def first(script: Script, cells: Sequence[Cell]) -> list[Cell]:
         if one.course_calls or ast.unparse(node) in COURSE_STATEMENTS
     }
     code = "\n".join(sources)
-    if "labsupport" in code and SERVER.search(code) and servers_in(code) - set(script.servers):
+    if "labsupport" in code and servers_in(code) - set(script.servers):
         names = Names(sources)
         starts = [
             position

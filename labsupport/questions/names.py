@@ -14,17 +14,13 @@ from labsupport.slicing import Position
 SERVER = re.compile(r"(?<![\w.])(?:labsupport\.)?([A-Z]\w+)(?:\.shared)?\(")
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom)
 
+nodes = functools.lru_cache(maxsize=1024)(statements.parsed)
+
 
 def reads(source: str) -> set[str]:
     """Return the names that code takes from earlier cells. An answer may have the name of a built-in function."""
     everything = {name for one in statements.statements(source) for name in one.uses_now | one.uses_later}
     return (everything - statements.bound(source)) | statements.used(source)
-
-
-@functools.lru_cache(maxsize=1024)
-def nodes(source: str) -> Sequence[ast.stmt]:
-    """Return the syntax tree of each of a cell's `statements.statements`."""
-    return ast.parse(statements.as_python(source)).body if statements.statements(source) else ()
 
 
 def servers_in(code: str) -> set[str]:

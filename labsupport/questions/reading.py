@@ -23,6 +23,7 @@ from labsupport import statements
 from labsupport.errors import LearnerError
 from labsupport.questions import links, script
 from labsupport.questions.links import SERVERS
+from labsupport.questions.names import DEFINITIONS
 from labsupport.questions.question import (
     FILE_NAME,
     LESSON_MODULE,
@@ -403,7 +404,7 @@ def _uncalled_tests(source: str) -> list[str]:
 
 def _asserts_at_once(source: str) -> bool:
     """Return whether a cell does more than define helpers, which may contain assertions too."""
-    definitions = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Assign)
+    definitions = (*DEFINITIONS, ast.Assign)
     return not all(isinstance(node, definitions) for node in ast.parse(statements.as_python(source)).body)
 
 
