@@ -219,7 +219,8 @@ class _Run:
             self._tell(TESTED, name=cell.name)
         elif number not in self._failed:
             is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
-            score = 0 if stderr.has_any else max(0.0, float(value)) if is_number else None
+            # An integer can be too large for a float.
+            score = 0 if stderr.has_any else float(max(0, min(value, sys.float_info.max))) if is_number else None
             is_short = score is not None and score < test.full_score
             self._tell(TESTED, name=cell.name, score=score, may_retry=is_short and self._may_retry(number, test))
 

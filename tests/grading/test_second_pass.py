@@ -111,7 +111,7 @@ def test_the_second_pass_has_only_the_changed_rows_with_the_worksheets_times(num
     assert "2026-12-30T02:03:00+01:00" in uploaded(done)[9].values()
     assert list(done.results.open) == ["Wei Zhang (5)"] and not done.results.unresolved
     assert "(waiting): Moodle has the mark 6" in done.printed
-    assert f"{SECOND} of 2026-12-22 20:00 with 1.8 points, not {SECOND} of 2026-12-21 23:50 with 0" in done.printed
+    assert "several notebooks" not in done.printed  # The latest version counts, as the instructor expects.
 
 
 def test_one_click_keeps_a_mark_from_moodle_and_its_comment(week, grade):

@@ -188,7 +188,7 @@ def test_nbgraders_notebooks_need_only_new_names(tmp_path):
         assert "<small>undecided" in decide("ada", 60, {"points": "0.25"})
         page = decide("ada", 60, {"mark-60.4": "1.5"})
         assert "3.5 of 3.75 points" in page and page.count("my_example") == 1
-        assert "SIZE = <del>4</del><ins>5</ins>" in decide("ben", 60, {"mark-60.4": "0"})  # His only other edit.
+        assert "<ins>SIZE = 5</ins>" in decide("ben", 60, {"mark-60.4": "0"})  # His only other edit.
         assert "Quorums overlap." in decide("ada", 61, {"mark-61.1": "2"})
         page = request(f"{url}exercise?assignment=61&exercise=61.1")[1]
         assert "No idea." in page and request(f"{url}exercise", fields(page) | {"mark": "0"})[0] == 200

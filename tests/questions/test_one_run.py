@@ -207,3 +207,8 @@ def test_an_overload_makes_the_failures_below_it_doubtful_but_none_of_the_next_n
     command = [sys.executable, "-c", OVERLOADED_AT_FIRST, tmp_path, answer.id]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.stdout.splitlines() == ["fail True fail True", "fail False fail False"], done.stderr
+
+
+def test_a_huge_last_value_of_a_test_is_no_failure(tmp_path, forks):
+    quiz = Quiz(tmp_path, [solution("n = 10**400"), "assert n % 10 == 0\nn"], forks)
+    assert quiz.grade(quiz.filled("n = 10**400")) == [1]
