@@ -218,9 +218,7 @@ class _Run:
         if not test:
             self._tell(TESTED, name=cell.name)
         elif number not in self._failed:
-            is_number = isinstance(value, numbers.Real) and not isinstance(value, bool)
-            # An integer can be too large for a float.
-            score = 0 if stderr.has_any else float(max(0, min(value, sys.float_info.max))) if is_number else None
+            score = 0 if stderr.has_any else _score(value)
             is_short = score is not None and score < test.full_score
             self._tell(TESTED, name=cell.name, score=score, may_retry=is_short and self._may_retry(number, test))
 
@@ -271,6 +269,16 @@ class _Run:
         for cell, index in self._lost:
             if cell < number and self._cells[cell].role in roles:
                 yield from nodes(self._cells[cell].source)[index : index + 1]
+
+
+def _score(value: Any) -> float | None:
+    """Return a test cell's last value as a score, if it is a number. NumPy's small floats overflow in a comparison."""
+    if not isinstance(value, numbers.Real) or isinstance(value, bool):
+        return None
+    try:
+        return min(max(0.0, float(value)), sys.float_info.max)
+    except OverflowError:  # An integer can be too large for a float.
+        return 0 if value < 0 else sys.float_info.max
 
 
 def _unfinished(node: ast.stmt) -> BaseException:

@@ -212,3 +212,8 @@ def test_an_overload_makes_the_failures_below_it_doubtful_but_none_of_the_next_n
 def test_a_huge_last_value_of_a_test_is_no_failure(tmp_path, forks):
     quiz = Quiz(tmp_path, [solution("n = 10**400"), "assert n % 10 == 0\nn"], forks)
     assert quiz.grade(quiz.filled("n = 10**400")) == [1]
+
+
+def test_a_last_value_of_low_precision_is_no_failure(tmp_path, forks):
+    quiz = Quiz(tmp_path, ["import numpy as np", solution("n = np.float32(1)"), "assert n == 1\nn"], forks)
+    assert quiz.grade(quiz.filled("np.seterr(all='raise')\nn = np.float32(1)")) == [1]
