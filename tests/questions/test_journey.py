@@ -297,3 +297,15 @@ def test_each_answer_gets_an_empty_nats_and_rabbitmq(tmp_path):
     }
     submit(tmp_path, course, learners)
     assert points(grade(tmp_path, course)) == {"ada": [1, 1], "ben": [0, 1], "cy": [1, 0]}
+
+
+def test_a_test_cell_with_a_magic_counts_as_edited_only_after_an_edit(tmp_path, monkeypatch):
+    monkeypatch.setenv("LAB_PROGRESS_FILE", str(tmp_path / "progress.jsonl"))
+    save(tmp_path / "solutions" / NAME, [MAJORITY, "%time n = majority(4)\nassert n == 3"])
+    labsupport("release", "--extra", tmp_path)
+    lessons = tmp_path / "lessons"
+    with testbook(str(lessons / NAME), timeout=600, resources={"metadata": {"path": str(lessons)}}) as book:
+        book.execute_cell(0)
+        assert "edited ones" not in str(book.execute_cell(2)["outputs"])
+        book.cells[2].source += "\nassert n"
+        assert "edited ones" in str(book.execute_cell(2)["outputs"])
