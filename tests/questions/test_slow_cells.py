@@ -134,6 +134,16 @@ def test_release_explains_a_test_that_needs_a_demonstration(tmp_path):
         questions.outdated(tmp_path)
 
 
+def test_a_demonstration_stays_skipped_in_a_file_of_release_1_9_0(tmp_path):
+    save(tmp_path / "solutions" / NAME, [code("print('demo')", SKIP), MAJORITY, MAJORITY_TESTS])
+    labsupport("release", "--extra", tmp_path)
+    path = tmp_path / "lessons/lab_checks/l60_quiz/questions.json"
+    [question] = released(path.parent).questions
+    [name] = [cell.name for cell in question.script.cells if cell.role == "skipped"]
+    path.write_text(json.dumps(json.loads(path.read_text().replace('"skipped"', '"given"')) | {"skipped": [name]}))
+    assert released(path.parent).questions == [question]
+
+
 def test_release_names_a_slow_cell_until_it_is_tagged(tmp_path, capsys):
     log = tmp_path / "runs"
     demonstration = f"import time\ntime.sleep({questions.SLOW_CELL_S})\n{logging(log, 'demo')}"
@@ -147,8 +157,6 @@ def test_release_names_a_slow_cell_until_it_is_tagged(tmp_path, capsys):
     save(tmp_path / "solutions" / NAME, [code(demonstration, SKIP), *lesson])
     assert SKIP not in labsupport("release", "--extra", tmp_path)
     lessons = tmp_path / "lessons"
-    stored = json.loads((lessons / "lab_checks/l60_quiz/questions.json").read_text())
-    assert {cell[1] for cell in stored["questions"][0]["script"][1]} == {"given", "own"}  # Release 1.8.0 knows these.
     save(lessons / NAME, answered(lessons / NAME, {"60.1": MAJORITY}))
     shutil.copy(ROOT / "lessons" / "test_exercises.py", lessons)
     done = run(ROOT, "-m", "pytest", str(lessons), "--rootdir", str(lessons), "-k", "60.1 or 60.2")
