@@ -140,6 +140,17 @@ def test_a_mark_and_a_comment_stay_with_their_answer_if_their_version_is_removed
     assert paper.points == 1 and paper.open
 
 
+@pytest.mark.parametrize(("label", "removed"), [("v1", 0), ("", 1)])
+def test_the_mark_of_a_removed_version_does_not_replace_another_versions_own(term, label, removed):
+    versions = [Version("ann", day, prose=THIN) for day in (8, 9)]
+    marks = [1, 3] if removed == 0 else [3, 1]
+    for version in versions:
+        term.grade(version)
+    term.grade(lines=f"ann,60.2,{label},{marks[0]}\nann,60.2,v2,{marks[1]}")
+    paper = term.grade(flags=["--remove", versions[removed].name])["ann"]
+    assert (paper.points, paper.open) == (5, [])
+
+
 def test_an_unread_optional_answer_is_queued_if_it_could_make_up_for_another_lesson(term):
     (term.out / "term.toml").write_text(f'{POLICY}optional = ["60.2"]')
     term.grade(Version("ann", 9, prose=THIN), lines="ann,60.2,,1")

@@ -420,6 +420,9 @@ class Adjustments:
             has_own_line = any(work.counted & work.reach(own) for own in subjects.values())
             former = self._former_subject(key) if has_own_line else frozenset()
             subjects[key] = self._subject(key, work._replace(counted=former) if former else work)
+        for key in with_mark:
+            if work.present.isdisjoint(self._newly_bound.get(self._keys(key).on_version, ())):
+                subjects[key] = subjects.pop(key)  # The line of a removed version yields to those of its `_heirs`.
         found: dict[str, Key] = {}
         for key, versions in [*subjects.items(), *((key, work.reach(own)) for key, own in subjects.items())]:
             found = dict.fromkeys(versions, key) | found
