@@ -115,6 +115,15 @@ def test_the_names_of_packed_copies_are_not_taken_for_learners(lessons, capsys, 
     assert done.points == dict.fromkeys(["Jane Doe", *(["Jo Roe"] if others else [])], 5)
 
 
+def test_packed_versions_are_one_learners_if_their_zip_is_named_but_two_nameless_zips_are_not(tmp_path):
+    versions = {"own_versions/majority.ipynb": downloads.PARTLY, "own_versions/working.ipynb": downloads.RIGHT}
+    done = downloads.run(tmp_path / "one", {"Jane Doe.zip": downloads.zipped(versions)}, place="Jane Doe.zip")
+    assert done.points == {"Jane Doe": 5}
+    zips = {f"submission {n}.zip": downloads.zipped(dict([one])) for n, one in enumerate(versions.items())}
+    assert not downloads.run(tmp_path / "two", zips).points
+    assert not downloads.run(tmp_path / "nested", {"all.zip": downloads.zipped(zips)}, place="all.zip").points
+
+
 def test_a_copy_outside_lessons_is_named_and_one_with_another_module_is_packed(lessons, capsys):
     answer = "import config\n" + sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"] + "\n    a = config.A"
     for number, folder in enumerate((".", "try 2", "../my work")):

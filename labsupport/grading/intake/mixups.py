@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
+from labsupport.grading.intake.backed_up import OWN_VERSIONS
 from labsupport.grading.intake.identities import MAX_NAMES_IN_MESSAGE
 from labsupport.grading.intake.names import Match, NameIndex, printable
 from labsupport.grading.intake.submissions import HandIn, Owner, people_in, person_in
@@ -111,10 +112,16 @@ def _path_inside(work: Work) -> tuple[str, ...]:
 def _unnamed(works: Sequence[Work], with_names: Collection[str]) -> str:
     unnamed = [work for work in works if work.hand_in.is_unnamed]
     among_others = any(work.hand_in.export in with_names for work in unnamed)
-    if among_others or any(len({work.digest for work in same} - {""}) > 1 for same in _by_lesson(unnamed)):
+    if among_others or any(len(set(map(_origin, same)) - {""}) > 1 for same in _by_lesson(unnamed)):
         files = _some({work.hand_in.name for work in unnamed})
         return f"no learner is named in the path of {files}; move each file into a folder with its author's name"
     return ""
+
+
+def _origin(work: Work) -> str:
+    """Return a key that is equal for notebooks by one author: the same contents, or versions that `pack` has zipped."""
+    is_packed = work.hand_in.member.startswith(f"{OWN_VERSIONS}/")
+    return work.hand_in.path if is_packed else work.digest
 
 
 def _split_by_spelling(by_owner: Mapping[Owner, Sequence[Work]]) -> Iterator[tuple[Owner, str]]:
