@@ -76,6 +76,34 @@ def test_unicode_is_read_exactly_whatever_it_holds(tmp_path, seed):
     assert (decoded.text, table_text.note(tmp_path, decoded)) == (text, [])
 
 
+@pytest.mark.parametrize("name", [*NAMES["cp1252"][:2], "Jürgen Weiß", "Søren Åberg", "Adán Porcel"])
+def test_a_class_list_from_excel_for_mac_is_refused(grade, tmp_path, name):
+    save_exam(tmp_path / "out", ["Ana María Ruiz", "Ana Ruiz", name], "mac_roman")
+    with pytest.raises(LearnerError, match=r"class\.csv seems to be in Mac Roman"):
+        grade()
+
+
+def test_a_decision_does_not_lapse_when_excel_for_mac_saves_it(grade, tmp_path):
+    save_exam(tmp_path / "out", ["José Muñoz", "Ana García"], "utf-8")
+    grade()
+    (tmp_path / "out/changes.csv").write_bytes("learner,lesson,points\nAna García,exam,1\n".encode("mac_roman"))
+    with pytest.raises(LearnerError, match="Mac Roman"):
+        grade()
+
+
+@pytest.mark.parametrize(
+    "cell", ["Sean O’Brien", "Miloš Novak", "It’s fine", "Good—but “slow”…", "5 € – ok", "É função"]
+)
+def test_a_table_from_windows_is_not_taken_for_mac_roman(tmp_path, cell):
+    text = table("learner,comment", [["Jane Doe", cell]])
+    assert table_text.decoded(tmp_path, text.encode("cp1252"), table_text.Spellings(names="1 … 3")).text == text
+
+
+def test_a_table_in_mac_roman_is_still_read_as_an_earlier_release_recorded_it(tmp_path):
+    known = table_text.Spellings(names="Britt M¿ller")
+    assert table_text.decoded(tmp_path, "Britt Møller".encode("mac_roman"), known).text == known.names
+
+
 def test_an_accent_far_down_a_long_table_is_named(tmp_path):
     text = "learner\n" + "Jane Doe\n" * 30_000 + "\n".join(NAMES["cp1254"] * 20)
     assert "is misspelled" in table_text.note(tmp_path, table_text.decoded(tmp_path, text.encode("cp1254")))[0]

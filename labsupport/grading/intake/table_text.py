@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import functools
 import re
+import unicodedata
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -25,7 +26,9 @@ UNICODE = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "
 CODE_PAGES = ("cp874", *(f"cp{number}" for number in range(1250, 1259)), "cp932", "gb18030", "cp949", "big5hkscs")
 CHARDET = "chardet>=7.9"  # pyproject.toml admits Colab's older version, because learners never need it.
 CLASS_LISTS = "record/classes"
-WORD = re.compile(r"[A-Za-z\x80-\U0010ffff]+")
+WORD = re.compile(r"[A-Za-z\x80-\U0010ffff]{2,}")
+# This matches a capitalized word. The punctuation that Windows' code pages have beyond ASCII ends it.
+NAME = re.compile(r"[A-Z][^\x00-@[-`{-\x7f’“”–—…\xa0]+")
 CELL = re.compile(r'[^,;|"\t\r\n]+')
 MAX_EXAMPLE_LENGTH = 40
 
@@ -67,6 +70,14 @@ def _candidates(data: bytes, known: Spellings) -> Sequence[str]:
     return [name for name, count in agreeing.items() if count == max(agreeing.values())]
 
 
+def _fit(text: str, known: Spellings) -> tuple[int, int]:
+    """Rate a reading by its known words, and then by how few names go on with anything but small Latin letters."""
+    garbled = 0
+    for name in set(NAME.findall(text)):
+        garbled += not all(unicodedata.name(letter, "").startswith("LATIN SMALL") for letter in name[1:])
+    return len(_words(text) & known.words), -garbled
+
+
 def decoded(path: Path, data: bytes, known: Spellings = NO_SPELLINGS) -> Decoded:
     """Decode the contents of a table's file.
 
@@ -88,6 +99,9 @@ def decoded(path: Path, data: bytes, known: Spellings = NO_SPELLINGS) -> Decoded
     )
     with contextlib.suppress(UnicodeDecodeError):
         if (encoding := found["encoding"]) and "\0" not in (text := data.decode(encoding)):
+            # Mac Roman is no candidate, because chardet would also choose it for tables from Windows.
+            if encoding not in UNICODE and _fit(data.decode("mac_roman"), known) > _fit(text, known):
+                raise LearnerError(f"{path} seems to be in Mac Roman, which is not supported.", do=SAVE_AS_UTF8)
             return Decoded(text, encoding)
     raise LearnerError(
         f"{path} is neither an .xlsx workbook nor text in one encoding.",
