@@ -30,7 +30,7 @@ from labsupport.files import write_atomically
 from labsupport.grading import renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.intake import advice, linking, submissions
+from labsupport.grading.intake import advice, linking
 from labsupport.grading.intake.backed_up import OWN_VERSIONS
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
@@ -231,10 +231,10 @@ def _require_replaceable(target: Path) -> None:
 
 
 def _as_one_learners(files: Mapping[str, bytes], lessons: Sequence[Lesson]) -> Mapping[str, bytes]:
-    """Move the files into `OWN_VERSIONS` if the grader could take the names of some copies for different learners."""
-    paths = [name.split("/") for name in files if name.endswith(".ipynb")]
-    stems = [Path(lesson.notebook).name for lesson in lessons]
-    if all(len(submissions.people_in(paths, stems, nested)) < 2 for nested in (False, True)):
+    """Move the files into `OWN_VERSIONS` if there is a copy among several notebooks, since it could name a learner."""
+    names = [Path(name).stem for name in files if name.endswith(".ipynb")]
+    originals = {Path(lesson.notebook).name for lesson in lessons}.intersection(names)
+    if len(names) <= max(1, len(originals)):
         return files
     return {f"{OWN_VERSIONS}/{name}": data for name, data in files.items()}
 

@@ -115,6 +115,19 @@ def test_the_names_of_packed_copies_are_not_taken_for_learners(lessons, capsys, 
     assert done.points == dict.fromkeys(["Jane Doe", *(["Jo Roe"] if others else [])], 5)
 
 
+@pytest.mark.parametrize("copy", ["Jo Roe.ipynb", "00_start_here-Copy1.ipynb", "Jo Roe/00_start_here.ipynb"])
+def test_one_packed_copy_counts_for_the_zip_on_the_command_line(lessons, capsys, tmp_path, copy):
+    solved = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])
+    save_version(lessons, NOTEBOOKS["00.1"], 1, **{"x-00-1": solved["x-00-1"]})
+    pack(capsys)
+    assert zipfile.Path("work.zip", NOTEBOOKS["00.1"]).exists()
+    (lessons / copy).parent.mkdir(exist_ok=True)
+    save_version(lessons, copy, 2, **{cell: solved[cell] for cell in ("x-00-1", "x-00-2")})
+    pack(capsys)
+    files = {"Jane Doe.zip": (tmp_path / "work.zip").read_bytes()}
+    assert downloads.run(tmp_path / "term", files, place="Jane Doe.zip").points == {"Jane Doe": 5}
+
+
 def test_packed_versions_are_one_learners_if_their_zip_is_named_but_two_nameless_zips_are_not(tmp_path):
     versions = {"own_versions/majority.ipynb": downloads.PARTLY, "own_versions/working.ipynb": downloads.RIGHT}
     done = downloads.run(tmp_path / "one", {"Jane Doe.zip": downloads.zipped(versions)}, place="Jane Doe.zip")

@@ -15,7 +15,7 @@ from labsupport.publish import backups
 
 # This matches the folders of `backups.new_directory`. Some zip programs separate folders with backslashes.
 DATED_FOLDER = re.compile(rf"((?:^|[/\\]){backups.FOLDER})[/\\]\d{{4}}-\d\d-\d\d_\d{{6}}(?:-\d+)?(?=[/\\])")
-# No name below a folder with this name is a learner's. `pack` uses it for copies whose names look like people.
+# No name below a folder with this name is a learner's. `pack` uses it for a submission with copies.
 OWN_VERSIONS = "own_versions"
 
 
