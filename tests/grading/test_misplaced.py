@@ -236,6 +236,20 @@ def test_the_learners_page_shows_the_answer_as_the_review_does(course, tmp_path)
     assert "default-src 'none'" in page and "img-src data:" in page
 
 
+def test_the_learners_page_has_each_picture_once_and_the_review_has_it_beside_each_answer(course, tmp_path):
+    above, between, below = (nbformat.from_dict(pasted(picture(color))) for color in ("navy", "teal", "olive"))
+    edits = [insert(above, "question"), insert(between, "how"), lambda cells: cells.append(below)]
+    submit(tmp_path, course, {"ada": [*edits, insert(code("scratch_work"), "60-1")]})
+    grade(tmp_path, course, status=1)
+    page = (tmp_path / "out" / "learners" / "ada.html").read_text("utf-8")
+    answers = page.split('<div class="written-answer">')[1:]
+    pictures = [re.findall(r'<img src="(.*?)"', answer) for answer in answers]
+    assert [len(own) for own in pictures] == [1, 1, 1] and len({own[0] for own in pictures}) == 3
+    assert all("scratch_work" in answer for answer in answers)
+    with served(tmp_path / "out") as (url, _):
+        assert request(f"{url}mark?learner=ada&assignment=60")[1].count('<img src="data:image/webp') == 9
+
+
 def test_the_learners_page_gives_no_zero_for_an_unmarked_answer_or_an_excuse(course, tmp_path):
     submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY), edit("why", MINE)]})
     grade(tmp_path, course, status=1)

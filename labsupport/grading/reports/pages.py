@@ -216,11 +216,17 @@ def _prose_markup(text: str) -> Markup:
     return Markup(prose(text))  # `prose` escapes the text itself.
 
 
-def _written_markup(answer: WrittenAnswer) -> Markup:
-    """Return a written answer with the cells that the learner added."""
+def _written_markup(answer: WrittenAnswer, on_page: Sequence[WrittenAnswer] = ()) -> Markup:
+    """Return a written answer with the cells that the learner added.
+
+    Args:
+        on_page: The answers of its notebook among which each picture is shown only once, to keep an upload small.
+    """
     # Most courses have no written question, and need not load the libraries for Markdown.
     from labsupport.grading.reports import prose, written_answer
 
+    if on_page:
+        answer = written_answer.with_nearest_pictures(answer, on_page)
     template = environment().get_template("written_answer.html")
     entries = list(written_answer.entries(answer))
     return Markup(template.render(answer=answer, own_cells=prose.answer(answer.cells), entries=entries))

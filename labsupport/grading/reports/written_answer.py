@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import difflib
+import functools
+import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from markupsafe import Markup
@@ -48,6 +50,22 @@ def entries(answer: WrittenAnswer) -> Iterator[Entry]:
         is_bulky = kind == "code" or (bool(answer.text) and bool(cell.pictures or added.answer_to))
         is_open = place.startswith(DIRECTLY) or not is_bulky
         yield Entry(", ".join(details), " ".join(cell.text.split())[:MAX_START], _contents(added), is_open)
+
+
+def with_nearest_pictures(answer: WrittenAnswer, answers: Sequence[WrittenAnswer]) -> WrittenAnswer:
+    """Return one of a notebook's `answers` without the added cells whose pictures are nearer to another of them."""
+    kept = []
+    for added in answer.added:
+        nearest = min(answers, key=functools.partial(_distance, added))
+        if nearest.cell == answer.cell or not added.cell.pictures:
+            kept.append(added)
+    return answer._replace(added=tuple(kept))
+
+
+def _distance(added: AddedCell, answer: WrittenAnswer) -> float:
+    if answer.position is None or answer.last_position is None:
+        return math.inf
+    return max(answer.position - added.position, added.position - answer.last_position, 0)
 
 
 def _place(added: AddedCell, answer: WrittenAnswer) -> str:
