@@ -283,7 +283,8 @@ class Desk:
             for key in lines:
                 record.note(key, self.table.lines.get(key, {}), table.lines.get(key, {}))
             for key, line in (noted or {}).items():
-                record.put(key, line)
+                if line and reviewed.missing_from(line, table.lines.get(key, {})):
+                    record.put(key, line)
             if self.term.renew(changes, renewed, shown):
                 self._record_state = _states(self._inputs)
             self._rebind(remarks | restored)

@@ -116,7 +116,7 @@ class Reviewed:
         for key in self.lines.keys() & set(keys):
             line = self.lines[key]
             present = table.lines.get(key, {})
-            missing = _missing(line, present)
+            missing = missing_from(line, present)
             cells = {}
             replaced = {}
             for column, text in line.cells.items():
@@ -131,7 +131,7 @@ class Reviewed:
 
     def losses(self, table: ChangesTable, changes: Adjustments, assignments: Iterable[Assignment]) -> list[Loss]:
         """Return the values that have vanished from `table`. `changes` must be bound to the term's learners."""
-        suspects = {key: line for key, line in self.lines.items() if _missing(line, table.lines.get(key, {}))}
+        suspects = {key: line for key, line in self.lines.items() if missing_from(line, table.lines.get(key, {}))}
         assignments = list(assignments)
         named = _named(suspects.values(), changes)
         found = []
@@ -141,7 +141,7 @@ class Reviewed:
             for owner in named[name, scope]:  # The instructor may have replaced the name by an ID.
                 for spelling in changes.spellings(owner, scope):
                     present |= table.lines.get((spelling, scope), {})
-            if missing := _missing(line, present):
+            if missing := missing_from(line, present):
                 learners = {owner.name for one in (name, *_authors(missing)) for owner in named[one, scope]}
                 subject, _ = split_scope(scope)
                 affected = [one.name for one in assignments if subject in ("", one.name, *one.parts, *one.ids)]
@@ -184,7 +184,7 @@ def holds(losses: Sequence[Loss], table: Path) -> dict[MarkKey, Hold]:
     }
 
 
-def _missing(line: Line, present: Cells) -> Cells:
+def missing_from(line: Line, present: Cells) -> Cells:
     """Return the written values that the table has neither kept nor replaced by a new one."""
     returned = {column for column, text in present.items() if _digest(text) in line.replaced.get(column, ())}
     written = {column for column, text in line.cells.items() if text}

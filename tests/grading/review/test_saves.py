@@ -305,6 +305,24 @@ def test_an_older_value_that_returns_waits_and_a_new_one_applies(grade, newer, s
     assert grade(lines=older).points["bo"] == 4.5
 
 
+@pytest.mark.parametrize(("first", "points"), [("2", 5), ("", 3)])
+def test_an_undone_value_that_returns_waits_but_one_that_is_redone_does_not(grade, first, points):
+    review = Review(grade(FILES).out)
+    table = review.desk.out / "changes.csv"
+    review.decide("bo", {"mark-00.1": first})
+    saved = review.decide("bo", {"mark-00.1": "1"})
+    older = table.read_bytes()
+    redo = review.post("undo", {"undo": saved.undo}).undo
+    assert not queue(review)
+    saved = review.post("undo", {"undo": redo})
+    assert not queue(review)
+    review.post("undo", {"undo": saved.undo})
+    table.write_bytes(older)
+    assert "bo" not in grade().points
+    review.post("recover", review.form("bo"))
+    assert grade().points["bo"] == points
+
+
 def test_a_comment_does_not_settle_a_vanished_mark(grade, overwritten):
     overwritten.decide("bo", {"comment-00.1": "Again"})
     assert "bo" not in grade().points
