@@ -114,7 +114,7 @@ def grade(
     options.exercises(lessons, PolicyFile(out).policy(lessons))  # A mistake is reported before the folder is touched.
     servers = addresses.parse(options.broker, options.results, options.tls_ca) if options.broker else None
     with migration.opened(out) as journal, Downloads(out) as downloads, contextlib.ExitStack() as pools:
-        term = Term(out, options, lessons, journal, downloads)
+        term = Term(out, options, lessons, journal, downloads, places)
         remote = _remote_pool(servers, course.fingerprint, journal, resume=not options.once_more) if servers else None
         term.add(places)
         pool: Runner = pools.enter_context(Pool(course.settings, options.jobs))

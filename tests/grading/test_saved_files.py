@@ -7,6 +7,7 @@ import csv
 import io
 import json
 import random
+import unicodedata
 
 import openpyxl
 import pytest
@@ -18,7 +19,7 @@ from labsupport.errors import LearnerError, SetupError
 from labsupport.grading import journal
 from labsupport.grading.intake import instructor, roster, spreadsheets, table_text, workbooks
 from labsupport.grading.term import class_lists
-from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, zipped
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, run, zipped
 
 NAMES = {
     "cp1254": ["Ayşe Yılmaz", "Çağrı Doğan", "İbrahim Şahin", "Gülşen Aydın", "Barış Öztürk", "Işıl Güneş"],
@@ -78,9 +79,23 @@ def test_unicode_is_read_exactly_whatever_it_holds(tmp_path, seed):
 
 @pytest.mark.parametrize("name", [*NAMES["cp1252"][:2], "Jürgen Weiß", "Søren Åberg", "Adán Porcel"])
 def test_a_class_list_from_excel_for_mac_is_refused(grade, tmp_path, name):
-    save_exam(tmp_path / "out", ["Ana María Ruiz", "Ana Ruiz", name], "mac_roman")
-    with pytest.raises(LearnerError, match=r"class\.csv seems to be in Mac Roman"):
-        grade()
+    path = tmp_path / "list.csv"
+    path.write_bytes(table("learner", [["Ana María Ruiz"], ["Ana Ruiz"], [name]]).encode("mac_roman"))
+    with pytest.raises(LearnerError, match=r"list\.csv seems to be in Mac Roman"):
+        grade({f"{name}/{FIRST}": RIGHT}, "--class", str(path))
+
+
+@pytest.mark.parametrize("place", ["", "week.zip"])
+@pytest.mark.parametrize(
+    ("name", "encoding"),
+    [("Giosuè Ricci", "cp1252"), ("Niccolò Fabbri", "cp1252"), ("Jan Kučera", "cp1250"), ("王小 明华", "gb18030")],
+)
+def test_a_first_class_list_is_read_as_the_submissions_spell_its_names(tmp_path, name, encoding, place):
+    path = tmp_path / "list.csv"
+    path.write_bytes(table("learner", [[name], ["Jane Doe"]]).encode(encoding))
+    files = {f"{unicodedata.normalize('NFD', name)}/{FIRST}": RIGHT, f"Jane Doe/{FIRST}": RIGHT}
+    done = run(tmp_path, {place: zipped(files)} if place else files, "--class", str(path), place=place)
+    assert done.points == {name: 5, "Jane Doe": 5}
 
 
 def test_a_decision_does_not_lapse_when_excel_for_mac_saves_it(grade, tmp_path):
@@ -136,6 +151,17 @@ def test_the_tables_of_an_earlier_folder_keep_their_names(grade, tmp_path, encod
     assert (out / "marks.csv").read_bytes() == marks
     save_exam(out, [*NAMES[encoding], "Jo Roe"], encoding)
     assert grade().points == dict.fromkeys([*as_read, "Jo Roe"], 31)
+
+
+@pytest.mark.parametrize("encoding", ["cp1254", "cp1250"])
+def test_decisions_follow_a_garbled_class_list_although_the_submissions_spell_the_names_well(grade, tmp_path, encoding):
+    names = NAMES[encoding][:3]
+    as_read = [name.encode(encoding).decode("cp1252") for name in names]
+    files = {f"{name} 1000{number}/{FIRST}": RIGHT for number, name in enumerate(names)}
+    grade(files, listed=table("learner,id", [[name, f"1000{number}"] for number, name in enumerate(as_read)]))
+    changes = table("learner,lesson,points", [[name, "00", -1] for name in names])
+    (tmp_path / "out/changes.csv").write_bytes(changes.encode(encoding))
+    assert grade().points == dict.fromkeys(as_read, 4)
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -11,7 +11,6 @@ import contextlib
 import dataclasses
 import functools
 import re
-import unicodedata
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -27,8 +26,6 @@ CODE_PAGES = ("cp874", *(f"cp{number}" for number in range(1250, 1259)), "cp932"
 CHARDET = "chardet>=7.9"  # pyproject.toml admits Colab's older version, because learners never need it.
 CLASS_LISTS = "record/classes"
 WORD = re.compile(r"[A-Za-z\x80-\U0010ffff]{2,}")
-# This matches a capitalized word. The punctuation that Windows' code pages have beyond ASCII ends it.
-NAME = re.compile(r"[A-Z][^\x00-@[-`{-\x7f’“”–—…\xa0]+")
 CELL = re.compile(r'[^,;|"\t\r\n]+')
 MAX_EXAMPLE_LENGTH = 40
 
@@ -42,17 +39,27 @@ class Decoded(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Spellings:
-    """The words of a term: those in its recorded class lists and last results, and its learners' names."""
+    """The words of a term: its learners' `names`, and those in its recorded class lists and last results."""
 
     results: Path | None = None
     names: str = ""
 
     @functools.cached_property
-    def words(self) -> set[str]:
-        """The words that depend on an encoding."""
-        paths = [*self.results.glob(f"{CLASS_LISTS}/*"), *self.results.glob("grades.json")] if self.results else []
-        texts = [path.read_text("utf-8", "replace") for path in paths]
-        return _words("\n".join([self.names, *texts]))
+    def _listed(self) -> set[str]:
+        return _words(self.names or self._recorded(f"{CLASS_LISTS}/*"))
+
+    @functools.cached_property
+    def _others(self) -> set[str]:
+        return _words(self._recorded(f"{CLASS_LISTS}/*") + "\n" + self._recorded("grades.json"))
+
+    def _recorded(self, pattern: str) -> str:
+        paths = self.results.glob(pattern) if self.results else ()
+        return "\n".join(path.read_text("utf-8", "replace") for path in paths)
+
+    def agreement(self, text: str) -> tuple[int, int]:
+        """Count the known words of a text. The class's names come first, because decisions and marks refer to them."""
+        words = _words(text)
+        return len(words & self._listed), len(words & self._others)
 
 
 NO_SPELLINGS = Spellings()
@@ -62,20 +69,14 @@ def _words(text: str) -> set[str]:
     return {word.lower() for word in set(WORD.findall(text)) if not word.isascii() and "\ufffd" not in word}
 
 
-def _candidates(data: bytes, known: Spellings) -> Sequence[str]:
+def _candidates(path: Path, data: bytes, known: Spellings) -> Sequence[str]:
     """Return the encodings that agree best with the known words. UTF-8 wins if another program has added a line."""
     if b"\0" in data or data.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return UNICODE
-    agreeing = {name: len(_words(data.decode(name, "replace")) & known.words) for name in ("utf-8", *CODE_PAGES)}
+    agreeing = {name: known.agreement(data.decode(name, "replace")) for name in ("utf-8", *CODE_PAGES)}
+    if known.agreement(data.decode("mac_roman")) > max(agreeing.values()):
+        raise LearnerError(f"{path} seems to be in Mac Roman, which is not supported.", do=SAVE_AS_UTF8)
     return [name for name, count in agreeing.items() if count == max(agreeing.values())]
-
-
-def _fit(text: str, known: Spellings) -> tuple[int, int]:
-    """Rate a reading by its known words, and then by how few names go on with anything but small Latin letters."""
-    garbled = 0
-    for name in set(NAME.findall(text)):
-        garbled += not all(unicodedata.name(letter, "").startswith("LATIN SMALL") for letter in name[1:])
-    return len(_words(text) & known.words), -garbled
 
 
 def decoded(path: Path, data: bytes, known: Spellings = NO_SPELLINGS) -> Decoded:
@@ -93,15 +94,12 @@ def decoded(path: Path, data: bytes, known: Spellings = NO_SPELLINGS) -> Decoded
         raise SetupError(f"{path} is not in UTF-8.", cause="your version of chardet cannot tell its encoding", do=do)
     import chardet  # The import is slow, and most runs do not need it.
 
-    candidates = _candidates(data, known)
+    candidates = _candidates(path, data, known)
     found = chardet.detect(
         data, max_bytes=len(data), include_encodings=candidates, no_match_encoding=None, compat_names=False
     )
     with contextlib.suppress(UnicodeDecodeError):
         if (encoding := found["encoding"]) and "\0" not in (text := data.decode(encoding)):
-            # Mac Roman is no candidate, because chardet would also choose it for tables from Windows.
-            if encoding not in UNICODE and _fit(data.decode("mac_roman"), known) > _fit(text, known):
-                raise LearnerError(f"{path} seems to be in Mac Roman, which is not supported.", do=SAVE_AS_UTF8)
             return Decoded(text, encoding)
     raise LearnerError(
         f"{path} is neither an .xlsx workbook nor text in one encoding.",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
@@ -26,6 +26,7 @@ class ClassLists:
         path: The current class list, or None.
         previous: The list to use if that file no longer exists.
         history: The lists of the earlier runs, in their order of arrival.
+        submitted: The names of this run's files. They decide the code page of the term's first list.
 
     Attributes:
         name: The name of the current list, or an empty string.
@@ -34,13 +35,17 @@ class ClassLists:
         everybody: The learners on all these lists. See `People.everybody`.
     """
 
-    def __init__(self, out: Path, path: Path | None, previous: str, history: Iterable[str]) -> None:
+    def __init__(
+        self, out: Path, path: Path | None, previous: str, history: Sequence[str], submitted: Iterable[str]
+    ) -> None:
         self._folder = out / table_text.CLASS_LISTS
         self._read = {"": roster.NO_ROSTER}
         self._contents = b""
         self.name = previous if path else ""
         self.warnings: list[str] = []
         self.spellings = table_text.Spellings(out)
+        if path and not any(history):
+            self.spellings = table_text.Spellings(out, "\n".join(submitted))
         if path and (path.exists() or not previous):
             self._add(path)
         self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))

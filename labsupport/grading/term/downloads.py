@@ -15,6 +15,7 @@ import hashlib
 import os
 import re
 import shutil
+import zipfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.grading import records
 from labsupport.grading.intake import archives, lms_names, submissions
+from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.roster import NO_ROSTER
 
 RECORD = "record"
@@ -180,6 +182,16 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
                 (self._folder / key).rename(target)
         self._committed = dict(self._current)
         self._delete_uncommitted()
+
+
+def file_names(places: Sequence[str], out: Path) -> Iterator[str]:
+    """Yield the paths of the files in these folders and zip files. They show how the learners spell their names."""
+    for origin, source, names, is_archive in _batches(places, out):
+        yield from map(printable, [source.name, *names])
+        if is_archive and origin.is_file():
+            # The reader reports a damaged archive later.
+            with contextlib.suppress(Exception), zipfile.ZipFile(origin) as archive:
+                yield from map(printable, archive.namelist())
 
 
 def _batches(places: Sequence[str], out: Path) -> Iterator[tuple[Path, Path, list[str], bool]]:

@@ -37,7 +37,7 @@ from labsupport.grading.term import (
     submitted,
 )
 from labsupport.grading.term.class_lists import ClassLists, name_of
-from labsupport.grading.term.downloads import Download, Downloads
+from labsupport.grading.term.downloads import Download, Downloads, file_names
 from labsupport.grading.term.filing import Filing
 from labsupport.grading.term.ledger import Ledger
 from labsupport.grading.term.selection import Selection
@@ -70,7 +70,13 @@ class Term:
     """
 
     def __init__(
-        self, out: Path, options: Options, lessons: Mapping[str, Lesson], journal: Journal, downloads: Downloads
+        self,
+        out: Path,
+        options: Options,
+        lessons: Mapping[str, Lesson],
+        journal: Journal,
+        downloads: Downloads,
+        places: Sequence[str] = (),
     ) -> None:
         self._out = out
         self._options = options
@@ -112,7 +118,8 @@ class Term:
         is_same_list = not options.roster and self.policy.class_list == self.ledger.class_list_path
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
-        self.lists = ClassLists(out, class_list, previous if is_same_list else "", [*history, previous])
+        kept = previous if is_same_list else ""
+        self.lists = ClassLists(out, class_list, kept, [*history, previous], file_names(places, out))
         self._warnings += self.lists.warnings
         # The list on record says nothing new, even if restoring a backup has given its file a later date.
         has_arrived = bool(options.roster) or self.lists.name != previous
