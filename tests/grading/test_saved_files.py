@@ -164,6 +164,34 @@ def test_decisions_follow_a_garbled_class_list_although_the_submissions_spell_th
     assert grade().points == dict.fromkeys(as_read, 4)
 
 
+@pytest.mark.parametrize("encoding", ["cp1254", "utf-8"])
+def test_a_mark_stays_with_its_answer_when_a_garbled_name_is_corrected(grade, tmp_path, encoding):
+    name = NAMES["cp1254"][0]
+    garbled = name.encode("cp1254").decode("cp1252")
+    path = tmp_path / "out/changes.csv"
+    grade({f"10001/{FIRST}": PARTLY}, listed=table("learner,id", [[garbled, "10001"]]))
+    path.write_bytes(table("learner,lesson,mark", [[name, "00.1", 1]]).encode("cp1254"))
+    assert grade().points == {garbled: 4}
+    assert not grade({f"10001/{FIRST}": notebook(first_answer="ANOTHER_WRONG_ANSWER")}).points
+    path.write_bytes(table("learner,lesson,mark", [[name, "00.1", 1]]).encode(encoding))
+    assert not grade(listed=table("learner,id", [[name, "10001"]])).points
+    assert not grade().points
+    path.write_bytes(table("learner,lesson,mark", [["10001", "00.1", 1.5]]).encode(encoding))
+    assert grade().points == {name: 4.5}
+
+
+@pytest.mark.parametrize(("column", "value"), [("points", 1), ("late", "yes")])
+def test_another_name_in_a_line_is_no_consent_to_a_lower_mark(tmp_path, column, value):
+    by_name, by_id = (f"learner,lesson,{column}\n{name},00,{value}\n" for name in ("Jane Doe", "10001"))
+    files = {f"Jane Doe/{FIRST}": RIGHT}
+    assert run(tmp_path, files, listed="learner,id\nJane Doe,10001\n", changes=by_name).points
+    (tmp_path / "out/term.toml").write_text('[assignments.00]\nexercises = ["00.1"]\n')
+    assert not run(tmp_path, {}).points
+    assert not run(tmp_path, {}, changes=by_id).points
+    assert not run(tmp_path, {}).points
+    assert run(tmp_path, {}, changes="learner,lesson,points\n10001,00,0.5\n").points
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_a_short_table_is_read_as_the_class_list_spells_its_names(grade, tmp_path, seed):
     draw = random.Random(seed)

@@ -275,6 +275,7 @@ class Adjustments:
         self._newly_bound: dict[str, set[str]] = {}
         self._same_answers: dict[str, set[str]] = {}
         self._without_version: set[Key] = set()
+        self._inherited: set[str] = set()  # These decisions are old, so they are no consent to a waiting mark.
         self.authors: dict[tuple[str, str], list[str]] = {}
         self.bound: Mapping[str, Collection[str]] = {}
         self.addressees = Addressees()
@@ -313,6 +314,17 @@ class Adjustments:
                     raise LearnerError(f"{lines}, who are one learner.", do="merge the lines")
                 effect = "their points add up" if self._adds_up else "only the first applies"
                 self.unresolved.append(f"{owner.name}: {lines}, and {effect}; merge them")
+        inherited = {identity: work for identity, work in self._respelled(listed) if identity not in self.bound}
+        self._inherited.update(inherited)
+        self.bound = {**self.bound, **inherited}
+
+    def _respelled(self, listed: Mapping[str, Owner]) -> Iterator[tuple[str, Collection[str]]]:
+        """Yield the entries of `bound` for the lines that now name their learner in another way, and so are not new."""
+        for identity, work in self.bound.items():
+            name, scope, *decision = json.loads(identity)
+            owner = listed.get(self.addressees.meant(name, split_scope(scope)[0]))
+            if owner and (name, scope) not in self._found:
+                yield from ((json.dumps([new, scope, *decision]), work) for new in self.spellings(owner, scope))
 
     def spellings(self, owner: Owner, scope: str) -> Sequence[str]:
         """Return the names under which the table has a learner's own lines for one scope."""
@@ -445,7 +457,7 @@ class Adjustments:
         if change and not change.excused:
             change = self._with_comment(key, self._on_work(key, work, marked_by), work)
             lines += change.lines
-            rulings += change.rulings
+            rulings += () if self._keys(key).on_points in self._inherited else change.rulings
             if self.remark(key) in self.bound:
                 change = dataclasses.replace(change, is_remark=True)
         if change.submitted and change.late is not False and work.untimed:
@@ -456,7 +468,7 @@ class Adjustments:
             if scope and work.version and work.version not in self._covered(on_time, work.present, work):
                 change = dataclasses.replace(change, submitted=None, late=change.late or None)
         # One time cannot be right for several versions, so it is no consent to a lower mark.
-        if change.late or (change.submitted and len(work.present) <= 1):
+        if (change.late or (change.submitted and len(work.present) <= 1)) and on_time not in self._inherited:
             rulings.append(on_time)
         return dataclasses.replace(change, lines=tuple(lines), rulings=tuple(rulings))
 

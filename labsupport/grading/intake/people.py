@@ -127,14 +127,17 @@ class Addressees:
     shown: Mapping[str, str] = dataclasses.field(default_factory=dict)
     found: dict[str, str] = dataclasses.field(default_factory=dict)
 
+    def meant(self, name: str, where: str) -> str:
+        """Return the key of the learner whom this use of a name meant before, or an empty string."""
+        return self.known.get(f"{where}: {name}") or self.shown.get(name, "")
+
     def resolve(self, name: str, where: str, matches: list[Owner], owners: Mapping[str, Owner]) -> list[Owner]:
         """Return the learner whom this use of a name meant before, or else `matches`. `owners` has them by key."""
-        use = f"{where}: {name}"
-        key = self.known.get(use) or self.shown.get(name)
+        key = self.meant(name, where)
         if key and key in owners:
             matches = [owners[key]]
         if len(matches) == 1 and matches[0].key:
-            self.found[use] = matches[0].key
+            self.found[f"{where}: {name}"] = matches[0].key
         return matches
 
 
