@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from labsupport import statements
-from labsupport.questions.names import DEFINITIONS, Names, nodes, reads, servers_in
+from labsupport.questions.names import DEFINITIONS, SERVER, Names, nodes, reads, servers_in
 from labsupport.questions.script import ANSWERS, Cell, Role, Script
 from labsupport.slicing import Position
 
@@ -25,22 +25,17 @@ def first(script: Script, cells: Sequence[Cell]) -> list[Cell]:
         for index, (one, node) in enumerate(zip(statements.statements(source), nodes(source), strict=True))
         if one.course_calls or ast.unparse(node) in COURSE_STATEMENTS
     }
-    code = "\n".join(sources)
-    if "labsupport" in code and servers_in(code) - set(script.servers):
+    if lacking := servers_in(sources) - set(script.servers):
         names = Names(sources)
+        # A class of the notebook may have the same name as a server.
+        lacking -= {node.name for node in names.nodes.values() if isinstance(node, ast.ClassDef)}
         starts = [
             position
             for position, node in names.nodes.items()
-            if not isinstance(node, DEFINITIONS) and _starts(ast.unparse(node), names) - set(script.servers)
+            if not isinstance(node, DEFINITIONS) and lacking.intersection(SERVER.findall(ast.unparse(node)))
         ]
         left_out |= names.depending_on(starts)
     return without(cells, left_out)
-
-
-def _starts(code: str, names: Names) -> set[str]:
-    """Return the course's servers that a statement starts. A class of the notebook may have the same name."""
-    classes = {node.name for node in names.nodes.values() if isinstance(node, ast.ClassDef)}
-    return servers_in(code) - classes
 
 
 def retries(tests: str, cells: Sequence[Cell], may_guess: bool) -> Iterator[list[Cell]]:

@@ -23,9 +23,10 @@ def reads(source: str) -> set[str]:
     return (everything - statements.bound(source)) | statements.used(source)
 
 
-def servers_in(code: str) -> set[str]:
-    """Return the class names of the course's servers that code may start."""
-    if not (found := SERVER.findall(code)):
+def servers_in(sources: Sequence[str]) -> set[str]:
+    """Return the class names of the course's servers that some cells may start."""
+    code = "\n".join(sources)
+    if "labsupport" not in code or not (found := SERVER.findall(code)):
         return set()
     from labsupport.services import SYSTEMS  # Most questions do not need this slow import.
 
