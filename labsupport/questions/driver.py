@@ -6,6 +6,7 @@ import ast
 import base64
 import contextlib
 import io
+import mmap
 import numbers
 import os
 import random
@@ -33,6 +34,7 @@ from labsupport.questions.script import ANSWERS, LEARNERS, SKIP_TAG, Asked, Cell
 from labsupport.slicing import Position
 
 UNCHANGED_S = 1_000_000_000  # A given file has this modification time until the code writes to it.
+RESERVE_BYTES = 8 << 20  # If a cell uses up the memory, releasing this much lets the process report that.
 
 
 def run_tests(
@@ -81,7 +83,12 @@ def run_tests(
         _use_servers(system, own_urls, run.is_in_learners_cell, tell)
     folder = Path.cwd()
     _prepare(folder, files, written)
-    run.all_cells({one.name: one for one in tests})
+    with mmap.mmap(-1, RESERVE_BYTES, flags=mmap.MAP_PRIVATE):
+        try:
+            run.all_cells({one.name: one for one in tests})
+        except Exception:
+            bytes(RESERVE_BYTES)  # Without memory, IPython fails with arbitrary errors. This then raises MemoryError.
+            raise
     paths = {name: folder / name for name in files}
     changed = [name for name, path in paths.items() if not path.exists() or path.stat().st_mtime > UNCHANGED_S]
     tell(FINISHED, changed=changed, at=time.monotonic())

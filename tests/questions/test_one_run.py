@@ -217,3 +217,23 @@ def test_a_huge_last_value_of_a_test_is_no_failure(tmp_path, forks):
 def test_a_last_value_of_low_precision_is_no_failure(tmp_path, forks):
     quiz = Quiz(tmp_path, ["import numpy as np", solution("n = np.float32(1)"), "assert n == 1\nn"], forks)
     assert quiz.grade(quiz.filled("np.seterr(all='raise')\nn = np.float32(1)")) == [1]
+
+
+LOW_MEMORY_LIMIT = r"""
+import re, resource
+used_kb = int(re.search(r"VmData:\s*(\d+)", open("/proc/self/status").read())[1])
+resource.setrlimit(resource.RLIMIT_DATA, [(used_kb + 10_000) * 1024] * 2)
+log = []
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the memory limit")
+def test_an_answer_that_leaves_no_memory_is_not_said_to_exit(tmp_path, forks):
+    quiz = Quiz(tmp_path, [LOW_MEMORY_LIMIT, solution("def f(): return 1"), "assert f()"], forks)
+    # The last allocation decides how much is left for the report.
+    for size in range(5, 125, 5):
+        filling = f"def f():\n    while len(log) < 10**5: log.append([dict(a=n) for n in range({size})])"
+        [[(verdict, _)]] = quiz.judged(quiz.filled(filling))
+        assert "MemoryError" in verdict.summary
+    [[(verdict, _)]] = quiz.judged(quiz.filled("import os\ndef f(): os._exit(1)"))
+    assert "your code exited" in verdict.summary
