@@ -720,8 +720,7 @@ def _parsed(path: Path, table: Table, policy: Policy, maxima: Mapping[str, float
             do = "write the mark in the column mark, or empty the cell version"
             raise LearnerError(f"{where}: a version applies only to a mark or a comment.", do=do)
         if cells["belongs_to"]:
-            authors = filter(None, map(str.strip, cells["belongs_to"].split(";")))
-            changes.authors.setdefault((learner, catalogue.lesson_of(scope)), []).extend(authors)
+            changes.authors.setdefault((learner, catalogue.lesson_of(scope)), []).extend(authors_in(cells))
             if change == Adjustment():
                 continue
         if (learner, scope) in found:
@@ -756,6 +755,11 @@ def lines_of(path: Path, table: Table, policy: Policy) -> Iterator[tuple[Row, tu
         if cells["version"]:
             scope = _scope_of_version(where, scope, cells["version"])
         yield row, (learner, scope), cells
+
+
+def authors_in(cells: Mapping[str, str]) -> list[str]:
+    """Return the names in a line's column belongs_to."""
+    return [name.strip() for name in cells.get("belongs_to", "").split(";") if name.strip()]
 
 
 def _scope_of_version(where: str, exercise: str, text: str) -> str:

@@ -20,7 +20,7 @@ from labsupport.files import write_atomically
 from labsupport.grading import records
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.changes_table import DECISION_COLUMNS, Cells, ChangesTable, Key
-from labsupport.grading.intake.instructor import NO_CHANGE, Adjustments, split_scope
+from labsupport.grading.intake.instructor import NO_CHANGE, Adjustments, authors_in, split_scope
 from labsupport.grading.intake.submissions import Owner
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import Kind, Reason
@@ -142,7 +142,7 @@ class Reviewed:
                 for spelling in changes.spellings(owner, scope):
                     present |= table.lines.get((spelling, scope), {})
             if missing := missing_from(line, present):
-                learners = {owner.name for one in (name, *_authors(missing)) for owner in named[one, scope]}
+                learners = {owner.name for one in (name, *authors_in(missing)) for owner in named[one, scope]}
                 subject, _ = split_scope(scope)
                 affected = [one.name for one in assignments if subject in ("", one.name, *one.parts, *one.ids)]
                 marks = [(learner, one) for learner in sorted(learners) for one in affected]
@@ -199,13 +199,9 @@ def _digest(text: str) -> str:
     return short_hash(text if number is None else f"{number:g}")
 
 
-def _authors(cells: Cells) -> list[str]:
-    return [name.strip() for name in cells.get("belongs_to", "").split(";") if name.strip()]
-
-
 def _named(lines: Iterable[Line], changes: Adjustments) -> dict[tuple[str, str], list[Owner]]:
     """Return the learner whom each name in these lines means, by name and scope, as if the table still had them."""
-    keys = [(name, line.scope) for line in lines for name in (line.learner, *_authors(line.cells))]
+    keys = [(name, line.scope) for line in lines for name in (line.learner, *authors_in(line.cells))]
     found = collections.defaultdict(list)
     if keys:
         stand_in = Adjustments(dict.fromkeys(keys, NO_CHANGE))
