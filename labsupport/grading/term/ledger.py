@@ -377,7 +377,7 @@ class Ledger:
                 key = (learner.name, name)
                 vanished.discard(key)
                 old = rows.get(name, Row())
-                # An export forgets a vanished decision for good, so accept_changes does not cover that.
+                # A lost decision cannot be restored after its mark is exported, so accept_changes does not apply.
                 is_forced = accepted.names(*key) if key in lost else accepted.includes(*key)
                 step = _next(old, paper, edits[name], in_lms.get(key), is_forced, lost.get(key))
                 rows[name], holds, why, kept = step
