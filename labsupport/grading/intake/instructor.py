@@ -326,6 +326,17 @@ class Adjustments:
             if owner and (name, scope) not in self._found:
                 yield from ((json.dumps([new, scope, *decision]), work) for new in self.spellings(owner, scope))
 
+    def under_former_names(self, identities: Collection[str], present: Adjustments) -> list[str]:
+        """Return the keys in `bound` of the same decisions whose lines, under other names, `present` lacks."""
+
+        def meaning(identity: str) -> str:
+            name, scope, *decision = json.loads(identity)
+            return json.dumps([self.addressees.meant(name, split_scope(scope)[0]) or name, scope, *decision])
+
+        wanted = set(map(meaning, identities))
+        removed = [one for one in self.bound if tuple(json.loads(one)[:2]) not in present._found] if wanted else []
+        return [one for one in removed if meaning(one) in wanted]
+
     def spellings(self, owner: Owner, scope: str) -> Sequence[str]:
         """Return the names under which the table has a learner's own lines for one scope."""
         if self._spellings is None:

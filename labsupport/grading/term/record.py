@@ -209,6 +209,8 @@ class Term:
                 if has_choice or not row or (row.work, row.counted) != (paper.work, paper.counted):
                     pairs = zip(changes.identities(key, ["mark"]), versions, strict=True)
                     decisions |= {identity: bound for identity, bound in pairs if identity in identities}
+        # A new decision must not inherit the work of a removed line that named its learner in another way.
+        decisions |= dict.fromkeys(self.changes.under_former_names(decisions, changes))
         accepting = {key for key, own in columns.items() if "accept" in own}
         conflicts = {(name, paper.lesson.name): paper.lms_conflict for name, paper, _ in shown.values()}
         accepted = {

@@ -182,6 +182,22 @@ def test_a_save_leaves_the_other_values_as_the_instructor_wrote_them(grade):
     assert values(review) == before | {("bo", "00", "due"): "1 day"}
 
 
+@pytest.mark.parametrize("is_undone", [False, True])
+def test_a_new_decision_does_not_inherit_from_a_removed_line_under_another_name(grade, is_undone):
+    grade({f"bo/{FIRST}": PARTLY}, listed="learner,id\nada,10001\nbo,10002\n")
+    (grade().out / "changes.csv").write_text("learner,lesson,points\n10001,00,1\n")
+    assert grade().points["ada"] == 1
+    done = grade({f"ada/{FIRST}": PARTLY})
+    assert "ada" not in done.points
+    review = Review(done.out)
+    removal = remove(review, "10001", "00", "points")
+    saved = review.decide("ada", {"points": "1"})
+    if is_undone:  # The old line returns for the work that it was written for.
+        review.post("undo", {"undo": saved.undo})
+        review.post("undo", {"undo": removal.undo})
+    assert grade().points.get("ada") == (None if is_undone else 4)
+
+
 def test_the_rest_of_a_line_stays_with_its_work_when_a_value_is_removed(grade):
     review = Review(grade({attempt("bo", 11): PARTLY}, policy=DAILY).out)
     review.decide("bo", {"late": "no", "submitted": "2024-03-01 12:00"})
