@@ -225,6 +225,8 @@ class Desk:
     def bindings(self, keys: Iterable[Key]) -> Bindings:
         """Return the work that the decisions in these lines are bound to."""
         identities = [one for key in keys for one in self.term.changes.identities(key, DECISION_COLUMNS)]
+        # Until the next run, a renamed line's binding is stored only under its former name.
+        identities += self.term.changes.under_former_names(identities, self.term.changes)
         return {one: self.term.ledger.decisions.get(one) for one in identities}
 
     def inherited(self, lines: Mapping[Key, Cells]) -> Bindings:

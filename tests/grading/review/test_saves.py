@@ -198,6 +198,21 @@ def test_a_new_decision_does_not_inherit_from_a_removed_line_under_another_name(
     assert grade().points.get("ada") == (None if is_undone else 4)
 
 
+@pytest.mark.parametrize("is_removed", [False, True])
+def test_an_undo_keeps_a_renamed_line_with_its_work(grade, is_removed):
+    path = grade({f"ada/{FIRST}": PARTLY}, listed="learner,id\nada,10001\n").out / "changes.csv"
+    path.write_text("learner,lesson,points\n10001,00,1\n")
+    assert grade().points == {"ada": 4}
+    assert not grade({f"ada/{FIRST}": notebook(first_answer="ANOTHER_WRONG_ANSWER")}).points
+    path.write_text("learner,lesson,points\nada,00,1\n")
+    review = Review(path.parent)
+    first = remove(review, "ada", "00", "points") if is_removed else review.decide("ada", {"points": "1.5"})
+    second = review.decide("ada", {"points": "1"})
+    for saved in (second, first):
+        review.post("undo", {"undo": saved.undo})
+    assert not grade().points
+
+
 def test_the_rest_of_a_line_stays_with_its_work_when_a_value_is_removed(grade):
     review = Review(grade({attempt("bo", 11): PARTLY}, policy=DAILY).out)
     review.decide("bo", {"late": "no", "submitted": "2024-03-01 12:00"})
