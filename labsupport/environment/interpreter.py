@@ -12,7 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Sequence
 from pathlib import Path
 
 from labsupport import locations
@@ -22,6 +22,7 @@ from labsupport.environment.program_cache import InstallError, Source
 from labsupport.errors import SetupError
 
 PREFERRED_MINOR = 14  # Every locked package that has wheels has one for this version.
+PREFERRED = f"3.{PREFERRED_MINOR}"
 PROBE_TIMEOUT_S = 60.0
 _PROBE = "import sys; print(sys.implementation.name, '%d.%d' % sys.version_info[:2] + sys.abiflags)"
 
@@ -44,11 +45,26 @@ def provide() -> str:
     Raises:
         SetupError: There is none, and the download failed.
     """
-    # A Python that was built by hand often lacks one of these modules.
-    python = next((file for file in _on_path() if works(file, "sqlite3", "ssl", "venv")), None)
-    chosen = python or f"Python 3.{PREFERRED_MINOR}, which uv downloads once"
+    python = _on_path(_best_first())
+    chosen = python or f"Python {PREFERRED}, which uv downloads once"
     print(f"The course does not support {_running_name()}, so it uses {chosen}.", file=sys.stderr, flush=True)
-    return python or _downloaded()
+    try:
+        return python or _downloaded()
+    except InstallError as error:
+        raise SetupError(
+            f"The course needs Python {requirements.python_range()}. None is on PATH, and the download of one failed.",
+            cause=summary(str(error)),
+            do=installing.advice_if_killed(str(error)) or _remedy(),
+        ) from error
+
+
+def preferred() -> str:
+    """Return the path of the preferred version of Python from PATH, or else of one that uv has downloaded.
+
+    Raises:
+        InstallError: It is not on PATH, and the download failed.
+    """
+    return _on_path([PREFERRED]) or _downloaded()
 
 
 def _is_supported(implementation: str, version: str) -> bool:
@@ -71,12 +87,15 @@ def _best_first() -> list[str]:
     return [f"3.{minor}" for minor in minors]
 
 
-def _on_path() -> Iterator[str]:
-    """Yield every candidate on PATH, because the first of a name can be a version manager's inactive shim."""
-    for version in _best_first():
+def _on_path(versions: Sequence[str]) -> str:
+    """Return the first working Python of these versions, or "". The first of a name can be an inactive shim."""
+    for version in versions:
         for folder in os.get_exec_path():
-            if file := shutil.which(f"python{version}", path=folder):
-                yield os.path.abspath(file)
+            file = shutil.which(f"python{version}", path=folder)
+            # A Python that was built by hand often lacks one of these modules.
+            if file and works(file, "sqlite3", "ssl", "venv"):
+                return os.path.abspath(file)
+    return ""
 
 
 def _output_of(*command: str) -> str:
@@ -91,17 +110,10 @@ def _output_of(*command: str) -> str:
 
 def _downloaded() -> str:
     """Return the path of the Python in the user's cache. Download it if it is absent or does not start."""
-    name = f"python-3.{PREFERRED_MINOR}-{sys.platform}-{platform.machine()}"
+    name = f"python-{PREFERRED}-{sys.platform}-{platform.machine()}"
     source = Source("uv", name, _download, lambda prefix: works(_python_in(prefix)))
-    try:
-        program_cache.forget_if_damaged(source)
-        program_cache.install(source, f"Python 3.{PREFERRED_MINOR}", _verify)
-    except InstallError as error:
-        raise SetupError(
-            f"The course needs Python {requirements.python_range()}. None is on PATH, and the download of one failed.",
-            cause=summary(str(error)),
-            do=installing.advice_if_killed(str(error)) or _remedy(),
-        ) from error
+    program_cache.forget_if_damaged(source)
+    program_cache.install(source, f"Python {PREFERRED}", _verify)
     return _python_in(source.prefix)
 
 
@@ -113,20 +125,20 @@ def _download(prefix: Path, scratch: Path, line: installing.StatusLine) -> None:
     line.phase("downloading")
     options = ["--no-bin", "--no-cache", "--reinstall", "--install-dir", str(prefix)]
     with uv_settings.environment() as variables:
-        status, printed = installing.run([uv, "python", "install", *options, f"3.{PREFERRED_MINOR}"], env=variables)
+        status, printed = installing.run([uv, "python", "install", *options, PREFERRED], env=variables)
     if status != 0:
         raise InstallError(printed)
 
 
 def _python_in(prefix: Path) -> str:
     """Return the real path of the interpreter that uv has installed in `prefix`, or "" if there is none."""
-    return next(map(os.path.realpath, prefix.glob(f"cpython-*/bin/python3.{PREFERRED_MINOR}")), "")
+    return next(map(os.path.realpath, prefix.glob(f"cpython-*/bin/python{PREFERRED}")), "")
 
 
 def _verify(prefix: Path) -> str:
     if not works(_python_in(prefix)):
         raise InstallError("the downloaded Python does not run on this machine")
-    return f"3.{PREFERRED_MINOR}"
+    return PREFERRED
 
 
 def _remedy() -> str:
@@ -134,7 +146,7 @@ def _remedy() -> str:
     if command := _install_command():
         return f"run `{command}`, then run the command again"
     if sys.platform == "darwin":
-        return f"install Python 3.{PREFERRED_MINOR} from https://www.python.org/downloads/, then run the command again"
+        return f"install Python {PREFERRED} from https://www.python.org/downloads/, then run the command again"
     return (
         "run the command again once the download can work (UV_PYTHON_INSTALL_MIRROR selects a mirror), or run "
         f"`docker compose up lab` in {locations.COURSE}"
@@ -142,7 +154,7 @@ def _remedy() -> str:
 
 
 def _install_command() -> str:
-    version = f"3.{PREFERRED_MINOR}"
+    version = PREFERRED
     if sys.platform == "darwin" and shutil.which("brew"):
         return f"brew install python@{version}"
     for conda in filter(shutil.which, ("conda", "mamba", "micromamba")):

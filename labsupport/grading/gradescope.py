@@ -1,9 +1,9 @@
 """Build a lesson's Gradescope autograder (``export gradescope``), and run it on Gradescope (``autograde``).
 
 Gradescope (https://gradescope-autograders.readthedocs.io) receives a zip file with ``setup.sh``, ``run_autograder`` and
-the learners' edition of the course. It runs ``setup.sh`` once to build the image. That script installs what the lesson
-needs, grades the solved notebook and then deletes it, so the build fails if a correct answer would fail. For each
-submission, Gradescope runs ``run_autograder``, which uses these paths:
+the learners' edition of the course. It runs ``setup.sh`` once to build the image. That script installs a current
+Python and what the lesson needs, grades the solved notebook and then deletes it, so the build fails if a correct answer
+would fail. For each submission, Gradescope runs ``run_autograder``, which uses these paths:
 
     /autograder/submission/            the submitted files; if there are several notebooks, the best one counts
     /autograder/results/results.json   the results
@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.checks.exercise import Lesson
+from labsupport.environment import interpreter
 from labsupport.errors import LabBug, LabError, LearnerError
 from labsupport.grading import collect, grade, judging
 from labsupport.grading.intake import advice
@@ -70,7 +71,7 @@ def export(arguments: argparse.Namespace) -> int:
         (
             f"Upload {folder}.zip as the autograder of a programming assignment worth {lesson.points} points. "
             "The checks start real systems, so give the container 2 CPUs, 3 GB of memory and a time limit of 20 "
-            f"minutes. All submissions are graded with seed {seed}."
+            f"minutes. All submissions are graded on Python {interpreter.PREFERRED}, with seed {seed}."
         ),
         file=sys.stderr,
     )

@@ -164,6 +164,23 @@ def test_a_failed_download_names_its_cause_and_a_command_and_can_be_repeated(beg
     assert_ran_in_venv(course, start(course, "3.99", "progress", **mirror.variables))
 
 
+def test_gradescopes_setup_grades_on_the_preferred_python_or_stops(begun, mirror, tmp_path):
+    setup = (ROOT / "labsupport" / "grading" / "gradescope_setup.sh").read_text()
+    [choice] = [line for line in setup.splitlines() if line.startswith("python=")]
+    (tmp_path / "image").mkdir()
+    (tmp_path / "image" / "python3").symlink_to(REAL)
+    variables = begun.variables | mirror.variables | {"PATH": str(tmp_path / "image")}
+    command = ["/bin/sh", "-ec", f'{choice}; echo "$python"']
+    choose = functools.partial(subprocess.run, command, cwd=begun.root, env=variables, capture_output=True, text=True)
+    hidden = mirror.archive.rename(tmp_path / "hidden")
+    failed = choose()
+    assert failed.returncode == 2 and "404" in failed.stderr and "python=python3" in failed.stderr
+    hidden.rename(mirror.archive)
+    python = Path(choose().stdout.strip())
+    assert python.name == f"python{WANTED}" and python.is_relative_to(begun.root.resolve().parent / "python")
+    shutil.rmtree(begun.root.parent / "python")
+
+
 @pytest.mark.parametrize(
     ("system", "tool", "printed", "advice"),
     [

@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 import sys
+import types
 import zipfile
 
 import pytest
@@ -157,3 +158,21 @@ def test_newer_syntax_is_noticed_in_any_cell_that_an_answer_needs(minor, source)
         [work], _ = parsed(in_folder({"work.ipynb": text}))
         assert bool(work.exercises[0].mismatch) == (sys.version_info.minor < minor and python != python_versions.GRADER)
         assert not work.exercises[1].mismatch
+
+
+@pytest.mark.parametrize(
+    ("grader", "learner", "caught", "is_doubted"),
+    [
+        (10, "3.12", "TimeoutError", True),
+        (10, "", "(KeyError, TimeoutError)", True),
+        (10, "3.12", "KeyError", False),
+        (10, "3.12", "redis.TimeoutError", False),
+        (10, "3.10", "TimeoutError", False),
+        (11, "3.12", "TimeoutError", False),
+    ],
+)
+def test_a_timeout_that_only_python_3_10_fails_to_catch_is_reviewed(grader, learner, caught, is_doubted, monkeypatch):
+    monkeypatch.setattr(python_versions, "sys", types.SimpleNamespace(version_info=types.SimpleNamespace(minor=grader)))
+    monkeypatch.setattr(python_versions, "GRADER", f"3.{grader}")
+    error = "nats.errors.TimeoutError: nats: timeout"
+    assert bool(python_versions.doubt(error, [error], f"except {caught}:", learner)) == is_doubted

@@ -96,7 +96,7 @@ def test_the_setup_self_test_fails_if_the_solved_notebook_does_not_pass(autograd
     (prove,) = [line for line in script.splitlines() if line.endswith("--prove")]
     solved = autograder / "source" / "course" / "solutions" / NOTEBOOK
     assert solved.read_bytes() == (release.SOLUTIONS / NOTEBOOK).read_bytes()
-    command = ["sh", "-c", f"cd {autograder}/source/course && {prove}"]
+    command = ["sh", "-c", f"cd {autograder}/source/course && python=python3 && {prove}"]
     assert run(autograder, *command).returncode == 0
     solved.write_bytes(given.path(f"lessons/{NOTEBOOK}").read_bytes())
     failed = run(autograder, *command)

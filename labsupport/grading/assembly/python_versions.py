@@ -37,6 +37,9 @@ LACKING = re.compile(
     r"'([\w.]{1,80})' (?:object )?has no attribute|\b([\w.]{1,80})\(\) got an unexpected keyword"
     r"|invalid keyword argument for (\w+)\(\)"
 )
+# Since 3.11, the timeouts of asyncio and concurrent.futures, and so those of nats-py, are the built-in TimeoutError.
+LIBRARY_TIMEOUT = re.compile(r"(?:asyncio|concurrent|nats)\.[\w.]*TimeoutError\b")
+BUILTIN_TIMEOUT = re.compile(r"(?<![\w.])(?:TimeoutError|OSError)\b")
 UNDEFINED = re.compile(r"name '(\w+)' is not defined")
 DEFINED = re.compile(r"^(?:(?:async +)?def|class|type) +(\w+)|^(\w+) *[:=]", re.MULTILINE)
 MAX_LINE_LENGTH = 400  # Only this much of a line is searched, because some patterns are slow on long lines.
@@ -83,7 +86,8 @@ def doubt(error: str, evidence: Sequence[str], source: str, python: str) -> str:
         for line in lines
         if name[0].isupper()
     )
-    return _explained(error, python) if is_syntax or is_library or is_annotation else ""
+    is_timeout = _may_be_newer(11, python) and LIBRARY_TIMEOUT.match(error) and BUILTIN_TIMEOUT.search(source)
+    return _explained(error, python) if is_syntax or is_library or is_annotation or is_timeout else ""
 
 
 def _may_be_newer(minor: int, python: str) -> bool:
