@@ -5,10 +5,12 @@ from __future__ import annotations
 import dataclasses
 import html
 import json
+import sys
 import types
 
 import pytest
 from bs4 import BeautifulSoup
+from IPython.core.formatters import DisplayFormatter
 
 from labsupport import Node, replay
 from labsupport.grading.reports import pages
@@ -16,6 +18,7 @@ from labsupport.grading.review import views
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips.code import Slip
+from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.cards import VERDICT_MIME, SimulatedRun, Table, VerdictCard
 from labsupport.view.panels.live import Choices
 
@@ -143,6 +146,15 @@ def test_a_table_lines_its_columns_up_in_text():
 def test_a_question_has_a_form_without_widgets():
     still = Choices("Which?", ["<one>", "two"], chosen=print, guess="two")._repr_mimebundle_()
     assert "&lt;one&gt;" in still["text/html"] and "(x) two" in still["text/plain"]
+
+
+def test_a_question_has_the_metadata_that_colab_needs_to_draw_it(monkeypatch):
+    manager = types.SimpleNamespace(_installed_url="manager.js")
+    colab = types.SimpleNamespace(_widgets=manager, enable_custom_widget_manager=lambda: None)
+    monkeypatch.setitem(sys.modules, "google.colab.output", colab)
+    data, metadata = DisplayFormatter().format(Choices("Which?", ["one", "two"], chosen=print))
+    assert metadata == {WIDGET_MIME: {"colab": {"custom_widget_manager": {"url": "manager.js"}}}}
+    assert WIDGET_MIME in data and "Which?" in data["text/html"]
 
 
 def test_a_hint_opens_behind_the_one_before_it_and_the_solution_comes_last():

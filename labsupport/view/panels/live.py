@@ -76,9 +76,14 @@ class Live(Card):
         self.show()
         return exportable(self._widget)
 
-    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> dict[str, Any]:
-        """Return the widget, with static HTML and text for front ends that do not support widgets."""
-        return self.widget._repr_mimebundle_()[0] | super()._repr_mimebundle_()
+    def _repr_mimebundle_(self, include: Any = None, exclude: Any = None) -> Any:
+        """Return the widget, with static HTML and text for front ends that do not support widgets.
+
+        In Colab, return a pair of that and the metadata without which Colab does not draw the widget.
+        """
+        widget, metadata = self.widget._repr_mimebundle_()
+        data = widget | super()._repr_mimebundle_()
+        return (data, metadata) if metadata else data
 
 
 class Choices(Live):
