@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import glob
 import os
+import platform
 import re
 import shlex
 import shutil
@@ -16,6 +17,7 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.environment import frozen, installing, program_cache
+from labsupport.formats import version_numbers
 from labsupport.processes import cancellation, tool_launchers
 
 # Debian keeps servers where only root's PATH looks; Homebrew's sbin is on nobody's PATH by default.
@@ -35,6 +37,7 @@ _ALSO_LOOK_IN = (
 )
 _SYSTEMD = "/run/systemd/system"  # there when systemd runs the machine
 MAX_DETAIL_CHARACTERS = 60
+HOMEBREW_MACOS = 15  # Homebrew builds binaries only for Apple silicon with this version or a later one.
 
 
 def _folders(path: str = "") -> list[str]:
@@ -106,11 +109,16 @@ def install_line(wanted: Sequence[SystemPackage]) -> str:
 def install_advice(wanted: Sequence[SystemPackage]) -> str:
     """Return how a person can install the programs, using only what this machine has."""
     line = install_line(wanted)
+    titles = ", ".join(program.title for program in wanted)
     if not line:
-        titles = ", ".join(program.title for program in wanted)
         return f"install {titles} with your system's package manager or from source{or_docker()}"
     if line.startswith("brew") and not on_path("brew"):
-        return f"install Homebrew from https://brew.sh, and then run: {line}"
+        with_homebrew = f"install Homebrew from https://brew.sh, and then run: {line}"
+        if platform.machine() != "x86_64":
+            return with_homebrew
+        # An Intel build of Python reports this processor on Apple silicon too, so the advice covers both.
+        on_intel = f"on an Intel Mac, which Homebrew's installer refuses, install {titles} yourself{or_docker()}"
+        return f"{on_intel}. On Apple silicon, {with_homebrew}"
     if line.startswith("apt-get") and os.geteuid() != 0:
         return f"ask an administrator to run: {line}"
     return f"run: {line}"
@@ -187,6 +195,11 @@ def _with_brew(wanted: Sequence[SystemPackage], line: installing.StatusLine) -> 
     names = [program.brew for program in wanted if program.brew]
     if not brew or not names:
         return []
+    if platform.machine() == "x86_64" or version_numbers(platform.mac_ver()[0]) < (HOMEBREW_MACOS,):
+        line.say(
+            f"On an Intel Mac, or before macOS {HOMEBREW_MACOS}, Homebrew may have to compile {', '.join(names)} "
+            "and its dependencies, which takes a long time."
+        )
     command = ["/usr/bin/env", "NONINTERACTIVE=1", "HOMEBREW_NO_AUTO_UPDATE=1", brew, "install", *names]
     return [_outcome("brew", names, *installing.run_uncut(command, on_line=_shown_in(line), stop_children=True))]
 

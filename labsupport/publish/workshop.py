@@ -30,7 +30,8 @@ python3 -m labsupport pytest       # checks your saved answers again, with testb
 python3 -m labsupport pack {work:7} # writes the zip file that you hand in
 ```
 
-You need Linux, macOS or WSL 2 with Python 3.9 or later. A Mac also needs [Homebrew](https://brew.sh).
+You need Linux, macOS or WSL 2 with Python 3.9 or later. A Mac also needs [Homebrew](https://brew.sh),
+which supports Apple silicon from macOS 15 on. On an older Mac, [prepare](docs/install.md) a day ahead.
 If a command fails, see [Installing and troubleshooting](docs/install.md).
 
 {stops}

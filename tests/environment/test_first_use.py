@@ -248,3 +248,15 @@ def test_a_canceled_download_does_not_wait_for_a_stalled_server(tmp_path, monkey
             downloads.save(f"http://127.0.0.1:{port}", [downloads.LockedFile("a", "0")], tmp_path, StatusLine("Demo"))
         assert not answered.is_set()
         may_answer.set()
+
+
+@pytest.mark.parametrize("machine", ["brew"], indirect=True)
+@pytest.mark.parametrize(
+    ("processor", "macos", "compiles"), [("arm64", "15.7", False), ("arm64", "14.1", True), ("x86_64", "26.0", True)]
+)
+def test_homebrew_is_announced_as_slow_where_it_may_compile(machine, processor, macos, compiles, monkeypatch, capsys):
+    monkeypatch.setattr(programs.platform, "machine", lambda: processor)
+    monkeypatch.setattr(programs.platform, "mac_ver", lambda: (macos, (), processor))
+    DEMO.install_program()
+    assert requested(machine) == ["demo"]
+    assert ("may have to compile demo" in capsys.readouterr().err) == compiles

@@ -7,6 +7,7 @@ import re
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 from types import SimpleNamespace
 
@@ -156,12 +157,22 @@ def test_the_detected_version_matches_the_version_that_java_prints():
 
 
 def test_too_little_memory_is_reported_before_the_server_starts(monkeypatch):
+    monkeypatch.setattr(jvm, "sys", SimpleNamespace(platform="linux"))
     monkeypatch.setattr(ZooKeeper, "heap_mb", 10**9)
     with pytest.raises(SetupError, match="MB of memory, but only"):
         ZooKeeper().start()
 
 
+def test_a_mac_that_reports_little_free_memory_starts_the_server(monkeypatch, capsys):
+    monkeypatch.setattr(jvm, "sys", SimpleNamespace(platform="darwin", stderr=sys.stderr))
+    monkeypatch.setattr(free_memory, "measure", lambda: free_memory.FreeMemory(available_mb=50))
+    with ZooKeeper() as service:
+        assert service.nodes[0].state == "running"
+    assert "If it is slow, close other programs" in capsys.readouterr().err
+
+
 def test_a_cgroup_limit_that_is_too_low_is_named(monkeypatch):
+    monkeypatch.setattr(jvm, "sys", SimpleNamespace(platform="linux"))
     monkeypatch.setattr(free_memory, "measure", lambda: free_memory.FreeMemory(available_mb=50, limit_mb=512))
     with pytest.raises(SetupError, match="only 50 MB are free") as caught:
         ZooKeeper().start()

@@ -18,7 +18,7 @@ from labsupport import environment, services
 from labsupport.environment import programs, requirements
 from labsupport.errors import SetupError
 from labsupport.formats import version_numbers
-from labsupport.services import RabbitMQ, erlang, thrift
+from labsupport.services import RabbitMQ, erlang, kafka, thrift
 from labsupport.services.install import pins
 from labsupport.services.lifecycle import external
 from labsupport.services.lifecycle.jvm import MavenService
@@ -92,6 +92,7 @@ def test_on_macos_a_program_without_a_wheel_is_installed_with_brew(bare, monkeyp
 def test_the_advice_for_every_server_uses_only_what_the_machine_has(platform, tools, uid, beginning, bare, monkeypatch):
     monkeypatch.setattr(sys, "platform", platform)
     monkeypatch.setattr(os, "geteuid", lambda: uid)
+    monkeypatch.setattr(programs.platform, "machine", lambda: "arm64")
     for tool in tools:
         pretend(bare, tool, "1.0")
     for pin in [*PINS.values(), thrift.PIN]:
@@ -99,6 +100,16 @@ def test_the_advice_for_every_server_uses_only_what_the_machine_has(platform, to
             with pytest.raises(pins.ProgramMissing) as caught:
                 pin.find()
             assert caught.value.do.startswith(beginning.format(title=pin.title))
+
+
+def test_an_intel_mac_is_sent_to_homebrew_only_if_it_has_homebrew(bare, monkeypatch):
+    monkeypatch.setattr(sys, "platform", "darwin")
+    monkeypatch.setattr(programs.platform, "machine", lambda: "x86_64")
+    on_intel, on_apple_silicon = programs.install_advice([RabbitMQ.pin]).split(". On Apple silicon, ")
+    assert "docker compose up lab" in on_intel and "brew.sh" not in on_intel
+    assert on_apple_silicon.endswith("brew install rabbitmq")
+    pretend(bare, "brew", "1.0")
+    assert programs.install_advice([RabbitMQ.pin]) == "run: brew install rabbitmq"
 
 
 @pytest.mark.parametrize("system", ON_PATH)
@@ -237,6 +248,12 @@ def test_compose_uses_the_pinned_images(compose):
         pin = PINS[system]
         is_newer = version_numbers(pin.image.rpartition(":")[2]) > version_numbers(pin.version)
         assert pin.version in pin.image or (pin.cached_from and is_newer)
+
+
+def test_the_kafka_of_compose_has_the_courses_settings_for_groups(compose):
+    variables = {name: value for name, value in compose["kafka"]["environment"].items() if "_GROUP_" in name}
+    settings = {name.removeprefix("KAFKA_").lower().replace("_", "."): int(value) for name, value in variables.items()}
+    assert settings == kafka.GROUP_SETTINGS
 
 
 def test_compose_prints_an_address_for_every_system(exports):

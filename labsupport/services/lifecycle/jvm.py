@@ -12,6 +12,7 @@ import hashlib
 import math
 import os
 import re
+import sys
 import threading
 from collections.abc import Mapping
 from pathlib import Path
@@ -135,22 +136,21 @@ class JavaService(Service):
     # ---- Memory
 
     def _check_memory(self) -> None:
-        """Raise a `SetupError` if too little memory is free for the nodes. Otherwise, the kernel might kill a node."""
+        """Raise a `SetupError` if too little memory is free for the nodes. Otherwise, Linux might kill a node."""
         free = free_memory.measure()
         needed_mb = self.size * (self.heap_mb + self.other_mb)
         if free.available_mb >= needed_mb:
+            return
+        needs = f"{self.title} with {self.size} node{'s' * (self.size > 1)} needs {needed_mb} MB of memory"
+        if sys.platform == "darwin":  # It makes room by compressing and swapping, so little is free on a healthy Mac.
+            print(f"({needs}. If it is slow, close other programs.)", file=sys.stderr)
             return
         cause = "other programs or notebooks are using the memory"
         do = "stop services that you no longer need, restart their kernels, or close other programs"
         if free.limit_mb is not None:
             cause = f"your container or account is limited to {free.limit_mb} MB, which all of your notebooks share"
             do = "shut down the kernels of other notebooks, or ask the administrator for a higher memory limit"
-        raise SetupError(
-            f"{self.title} with {self.size} node{'s' * (self.size > 1)} needs {needed_mb} MB of memory, "
-            f"but only {free.available_mb} MB are free.",
-            cause=cause,
-            do=do,
-        )
+        raise SetupError(f"{needs}, but only {free.available_mb} MB are free.", cause=cause, do=do)
 
 
 def _archive_directory() -> Path:
