@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 import nbformat
+import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 from playwright.sync_api import expect
 
@@ -100,3 +101,29 @@ def test_the_cells_scripts_run_only_if_the_box_is_unticked(open_notebook, lab, n
                 link.dispatch_event("click")
             ran[is_sanitized] = page.evaluate("window.ran")
     assert ran == {True: None, False: 1}
+
+
+LATE_CHANGE = """
+import ipywidgets
+from labsupport import Panel, Redis
+
+knob = ipywidgets.Checkbox(description="Meet it")
+panel = Panel([Redis.shared().start()], readings=[lambda: {"met": int(knob.value)}])
+panel.challenge("Tick the box", lambda seen: seen["met"])
+panel.play(knob, keep_running=True)
+"""
+
+
+@pytest.mark.parametrize("is_sanitized", [True, False])
+def test_an_export_shows_a_live_panel_as_it_is_on_the_screen(open_notebook, new_context, tmp_path, is_sanitized):
+    notebook = open_notebook(LATE_CHANGE)
+    assert notebook.run_all()
+    challenge = notebook.page.locator(".lab-challenge")
+    expect(challenge).to_be_visible()
+    notebook.saved()
+    notebook.page.get_by_label("Meet it").check()
+    expect(challenge).to_contain_text("✓")
+    expect(notebook.page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0)
+    file = export_through_menu(notebook, tmp_path / "late.html", is_sanitized)
+    with new_context() as context:
+        expect(open_offline(context, file).locator(".lab-challenge")).to_contain_text("✓")

@@ -198,7 +198,18 @@
     });
   }
 
+  // These commands convert the file, and save first only if the tab has a dot, which a live panel's changes never set.
+  function saveBeforeExports({ commands, shell }) {
+    const execute = commands.execute.bind(commands);
+    commands.execute = (id, args) => {
+      const context = ["notebook:export-to-format", "apputils:print"].includes(id) && shell.currentWidget?.context;
+      const isWritableNotebook = context?.model?.cells && context.contentsModel?.writable;
+      return isWritableNotebook ? context.save().then(() => execute(id, args)) : execute(id, args);
+    };
+  }
+
   function activate(app) {
+    saveBeforeExports(app);
     function createNew(_, context) {
       if (!context.isReady) context.ready.then(() => watch(app, context)); // A second view needs no second watch.
     }
