@@ -65,17 +65,26 @@ class CourseMap(Table):
         head = "".join(f'<th scope="col">{escape(name)}</th>' for name in self.header)
         caption = f"<p><b>{escape(self.caption)}</b></p>"
         caption += "".join(f"<p>{escape(line)}</p>" for line in self._setbacks)
-        stops = self.standing.get("tour", {}).get("stops", ())
-        if any(stop["notebook"] in self._notebooks for stop in stops):
+        if stops := self._stops():
             links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
-            is_preparation = self.standing.get("for_class") and not self.standing["tour"].get("is_assigned")
-            name = "The tour (no points)" if is_preparation else "The tour"
-            caption += f"<p>{name}: {'&ensp; '.join(links)}</p>"
+            caption += f"<p>{self._tour_name()}: {'&ensp; '.join(links)}</p>"
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
 
     def text(self) -> str:
         """Return the caption and the table as plain text."""
-        return "\n".join([super().text(), *self._setbacks])
+        lines = [super().text(), *self._setbacks]
+        if stops := self._stops():
+            lines.append(f"{self._tour_name()}: {'  '.join(map(self._label, stops))}")
+        return "\n".join(lines)
+
+    def _stops(self) -> list[Fields]:
+        """Return the stops of the tour, or none if the reader does not have its notebooks."""
+        stops = self.standing.get("tour", {}).get("stops", [])
+        return stops if any(stop["notebook"] in self._notebooks for stop in stops) else []
+
+    def _tour_name(self) -> str:
+        is_preparation = self.standing.get("for_class") and not self.standing["tour"].get("is_assigned")
+        return "The tour (no points)" if is_preparation else "The tour"
 
     def _assignments(self, lesson: Fields) -> list[str]:
         """Return a lesson's cell in the column of assignments, which only a term has."""

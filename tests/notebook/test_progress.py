@@ -42,6 +42,16 @@ def test_the_command_prints_json_or_the_course_map(written, capsys):
     assert "✓ 00.1 ↓  ○ 00.2" in capsys.readouterr().out
 
 
+def test_the_command_shows_the_tour_beside_the_lessons_if_the_edition_has_it(written, capsys, monkeypatch, tmp_path):
+    record.add("check", exercise="T.1", outcome="pass")
+    record.add("check", exercise="T.2", outcome="fail")
+    progress.main(argparse.Namespace(json=False))
+    assert re.search(r"✓ 00\.1.*\nThe tour: ✓ T\.1  [^✓○] T\.2  ○ T\.3", capsys.readouterr().out, re.DOTALL)
+    monkeypatch.setattr(progress, "LESSONS", tmp_path)
+    progress.main(argparse.Namespace(json=False))
+    assert "The tour" not in capsys.readouterr().out
+
+
 def test_the_command_reads_the_progress_file_in_the_lessons_folder(monkeypatch, capsys, tmp_path):
     monkeypatch.setenv(record.ENVIRONMENT, "")
     monkeypatch.delenv(record.ENVIRONMENT)
