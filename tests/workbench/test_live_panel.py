@@ -13,7 +13,7 @@ import pytest
 import redis
 
 from labsupport import LearnerError, LiveChart, Panel, spawn, watch_messages
-from labsupport.lessons.tour.cards import cards_per_customer
+from labsupport.lessons.tour.cards import cards_per_customer, count_duplicates
 from labsupport.observe.patching import wrapping
 from labsupport.view import open_views
 from labsupport.view.charts import readings, strips
@@ -187,6 +187,22 @@ def test_the_shops_audit_counts_a_card_once_however_many_keys_hold_it(server):
     store.sadd("set", '["order-12", "Hello, customer 12"]')
     store.rpush("list", "Hello, customer 2", "Hello, customer 2")
     assert cards_per_customer(server.url) == {1: 1, 12: 1, 2: 2}
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_shops_audit_counts_each_repeated_order_and_no_namesake(server, seed):
+    dice = random.Random(seed)
+    names = ["Ada", "ada", "Ada Lovelace", "ann", "Zoë", "O'Neil (jr.)", "", "customer", "customer 1", "customer 12"]
+    orders = [(f"order-{number}", dice.choice(names)) for number in range(8)]
+    saved = [*orders, *dice.choices(orders, k=seed % 4)]
+    store = redis.Redis.from_url(server.url)
+    store.flushdb()
+    store.set("leader", "ann")
+    for order_id, name in saved:
+        store.hset("by-order", order_id, f"Hello, {name}")
+    assert count_duplicates(server.url, set(orders)) == 0
+    store.rpush("cards", *(f"Hello, {name}" for _, name in saved))
+    assert count_duplicates(server.url, set(orders)) == seed % 4
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -47,7 +47,7 @@ PYTEST_PLUGIN = {"labsupport.testing.fault_lab": "FaultLab", "labsupport.testing
 
 # These are the modules that notebooks import from, each with the names that a notebook may import.
 LESSON_LIBRARIES = {
-    "labsupport.lessons.tour.cards": "cards_per_customer",
+    "labsupport.lessons.tour.cards": "cards_per_customer count_duplicates",
     "labsupport.lessons.l01_why_distributed.suspicions": "suspicions",
     "labsupport.lessons.l06_rabbitmq.comparison": "compare_brokers",
     "labsupport.lessons.l07_key_value.quorums": "write_then_read",
