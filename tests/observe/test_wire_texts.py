@@ -96,7 +96,7 @@ def test_rabbitmq_shows_tags_confirms_returns_and_channel_errors(tap):
         assert_hides(tap, urlsplit(server.url).password)
     assert_shows(
         tap,
-        "worker -> RabbitMQ: queue.declare queue=jobs durable=true x-message-ttl=600000",
+        "worker -> RabbitMQ: queue.declare queue=jobs durable=true x-message-ttl=600000 ms",
         'worker -> RabbitMQ: basic.publish exchange="" routing_key=jobs delivery_mode=2 attempt=2 one',
         "RabbitMQ -> worker: basic.ack delivery_tag=1 (publisher confirm) one",
         'RabbitMQ -> worker: basic.return reply_code=312 reply_text=NO_ROUTE exchange="" routing_key=jbos two',
@@ -104,6 +104,47 @@ def test_rabbitmq_shows_tags_confirms_returns_and_channel_errors(tap):
         "RabbitMQ -> worker: basic.get-ok delivery_tag=2 routing_key=jobs redelivered=true …one",
         "worker -> RabbitMQ: basic.ack delivery_tag=2 one",
         "RabbitMQ -> worker: channel.close reply_code=404 …NOT_FOUND…",
+    )
+
+
+def test_rabbitmq_shows_no_header_or_argument_as_the_property_or_field_of_that_name(tap):
+    import pika
+
+    with services.RabbitMQ() as server, pika.BlockingConnection(pika.URLParameters(tap.relay(server.url))) as client:
+        channel = client.channel()
+        channel.queue_declare("brief", exclusive=True, arguments={"durable": True})
+        headers = {"delivery_mode": 2, "expiration": 5, "routing_key": "b", "attempt": 1}
+        channel.basic_publish("", "a", b"one", pika.BasicProperties(expiration="60000", headers=headers))
+    assert_shows(
+        tap,
+        "worker -> RabbitMQ: queue.declare queue=brief durable=false exclusive=true arguments.durable=true",
+        'worker -> RabbitMQ: basic.publish exchange="" routing_key=a expiration=60000 ms '
+        "headers.delivery_mode=2 headers.expiration=5 headers.routing_key=b attempt=1 one",
+    )
+
+
+def test_nats_shows_durations_in_seconds_and_no_header_as_a_field(tap):
+    import nats
+
+    async def talk(url: str) -> None:
+        async with await nats.connect(url, connect_timeout=WAIT_S) as client:
+            stream = client.jetstream(timeout=WAIT_S)
+            await stream.add_stream(name="ORDERS", subjects=["orders"], max_age=90)
+            await stream.publish("orders", b"one")
+            config = nats.js.api.ConsumerConfig(ack_wait=30, backoff=[30, 7200], max_deliver=5)
+            orders = await stream.pull_subscribe("orders", "billing", config=config)
+            await (await orders.fetch(timeout=WAIT_S))[0].nak(delay=0.5)
+            await client.publish("jobs", b"two", headers={"reply": "me", "attempt": "1"})
+            await client.flush(WAIT_S)
+
+    with services.Nats() as server:
+        asyncio.run(talk(tap.relay(server.url)))
+    assert_shows(
+        tap,
+        "worker -> NATS: PUB $JS.API.STREAM.CREATE.ORDERS …max_age=90 s…",
+        "worker -> NATS: PUB …ack_wait=30 s max_deliver=5 backoff=[30 s, 7200 s]…",
+        "worker -> NATS: -NAK delay=0.5 s stream_seq=1 num_delivered=1 one",
+        "worker -> NATS: HPUB jobs headers.reply=me attempt=1 two",
     )
 
 
@@ -154,6 +195,7 @@ def test_etcd_shows_decoded_keys_failed_transactions_and_watch_events(tap):
         put = {"request_put": {"key": etcd.coded("leader"), "value": etcd.coded("bob")}}
         etcd.ask(url, "kv/txn", compare=[absent], success=[put])
         etcd.read(url, "nothing/")
+        etcd.grant(url, 30)
         with contextlib.closing(etcd.changes(url, "leader", revision)) as changes:
             next(changes)
     assert_shows(
@@ -162,6 +204,7 @@ def test_etcd_shows_decoded_keys_failed_transactions_and_watch_events(tap):
         "worker -> etcd: kv/txn compare=[create(leader) = 0] success=[put leader value=bob]",
         f"etcd -> worker: 200 OK revision={revision} succeeded=false",
         f"etcd -> worker: 200 OK revision={revision} count=0",
+        "worker -> etcd: lease/grant TTL=30 s",
         f"worker -> etcd: watch key=leader …start_revision={revision}",
         "etcd -> worker: watch event …events=[PUT leader …value=ann]",
     )

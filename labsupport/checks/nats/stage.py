@@ -15,6 +15,7 @@ from labsupport.checks.run import Misconception
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Child
 from labsupport.observe.wiretap import WireEvent
+from labsupport.observe.wiretap.narrators.fields import word
 
 
 def decoded(event: WireEvent) -> Any:
@@ -76,9 +77,7 @@ class NatsStage(Stage):
     def request(self, subject: str, body: bytes) -> str:
         """Publish a request, and return its reply subject."""
         inbox = f"answers.{next(self._inboxes)}"
-        self.wire.note(
-            f"check: sends the request {body.decode(errors='replace')} on {subject}, with the reply subject {inbox}"
-        )
+        self.wire.note(f"check: sends the request {word(body)} on {subject}, with the reply subject {inbox}")
         self.send(subject, body, reply=inbox)
         return inbox
 

@@ -641,6 +641,6 @@ class Retries(QueueConsumer):
             misconception="",
             sentence=f"the dead-lettered message expires after {properties.expiration} ms",
             expected="no expiration",
-            got=f"expiration={properties.expiration}",
+            got=f"expiration={properties.expiration} ms",
             at=": basic.publish ",
         )

@@ -9,7 +9,7 @@ from typing import Any
 
 from labsupport.observe.wiretap.amqp import Message, read_messages
 from labsupport.observe.wiretap.events import Caption, documented_name
-from labsupport.observe.wiretap.narrators.fields import fit, listed, quoted, settings, word
+from labsupport.observe.wiretap.narrators.fields import fit, listed, quoted, set_apart, settings, with_units, word
 from labsupport.observe.wiretap.narrators.narrator import Narrator
 from labsupport.observe.wiretap.reader import as_text
 
@@ -41,6 +41,14 @@ FIELDS = {
 # These fields and properties are shown if they are set. No list has `response`, which holds the password.
 FLAGS = ("redelivered", "multiple", "mandatory", "no_ack", "passive", "exclusive", "auto_delete", "global_qos")
 PROPERTIES = ("delivery_mode", "expiration", "priority", "message_id", "reply_to")
+# A header or an argument with one of these names has no effect, although it looks like the field or the property.
+RESERVED = {
+    *" ".join(FIELDS.values()).split(),
+    *FLAGS,
+    *PROPERTIES,
+    *("content_type", "content_encoding", "correlation_id", "timestamp", "user_id", "app_id", "channel"),
+}
+DURATIONS = ("expiration", "x-message-ttl", "x-expires", "x-consumer-timeout")
 HANDSHAKE = ("connection.start", "connection.secure", "connection.tune", "connection.open", "channel.open")
 REPLY_SUCCESS = 200
 CELERY_HEADERS = ("task", "retries", "eta")  # Of the many headers that Celery sets, only these are shown.
@@ -77,7 +85,8 @@ class AmqpNarrator(Narrator):
         name = documented_name(method.NAME)
         values = {field: getattr(method, field) for field in FIELDS.get(name, "").split()}
         values |= {flag: True for flag in FLAGS if getattr(method, flag, False)}
-        values |= getattr(method, "arguments", None) or {}
+        arguments = set_apart(getattr(method, "arguments", None) or {}, "arguments", RESERVED)
+        values |= with_units(arguments, DURATIONS, "ms")
         if not sent:
             values.pop("requeue", None)  # The field has no meaning in a publisher confirm.
         if message.header:
@@ -141,4 +150,4 @@ def _properties(properties: Any, sent: bool) -> dict[str, Any]:
     deaths = headers.get("x-death")
     if isinstance(deaths, list) and all(isinstance(death, dict) for death in deaths):
         headers["x-death"] = [{name: death.get(name) for name in ("queue", "reason", "count")} for death in deaths]
-    return values | headers
+    return with_units(values, DURATIONS, "ms") | set_apart(headers, "headers", RESERVED)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from labsupport.node.text import cut
@@ -13,6 +14,12 @@ from labsupport.observe.wiretap.reader import as_text
 MASK = "***"  # This is shown in place of a password.
 MIN_PART_LENGTH = 24  # `fit` does not shorten a value below this length.
 MAX_ITEMS = 8  # A list shows this many items.
+
+
+class Verbatim(str):
+    """Text that is already formatted, and needs no quotes."""
+
+    __slots__ = ()
 
 
 def word(data: bytes | str) -> str:
@@ -29,6 +36,8 @@ def quoted(payload: bytes) -> str:
 
 def compact(value: Any) -> str:
     """Format a JSON value with few characters, as in ``{key: lock, lease: 7}``."""
+    if isinstance(value, Verbatim):
+        return value
     if isinstance(value, dict):
         return "{" + ", ".join(f"{name}: {compact(content)}" for name, content in value.items()) + "}"
     if isinstance(value, list):
@@ -39,6 +48,26 @@ def compact(value: Any) -> str:
 def settings(values: dict[str, Any]) -> list[str]:
     """Format named values as ``name=value``."""
     return [f"{name}={compact(value)}" for name, value in values.items()]
+
+
+def with_units(values: Mapping[str, Any], durations: Collection[str], unit: str, per_unit: int = 1) -> dict[str, Any]:
+    """Return `values` with a unit after each of its `durations`, of which the protocol counts `per_unit` to the unit.
+
+    A value that is no whole number stays as it is, because the server may reject it.
+    """
+
+    def with_unit(value: Any) -> Any:
+        if isinstance(value, list):
+            return [with_unit(item) for item in value]
+        is_number = re.fullmatch(r"[0-9]{1,30}", str(value))
+        return Verbatim(f"{int(value) / per_unit:.15g} {unit}") if is_number else value
+
+    return {name: with_unit(value) if name in durations else value for name, value in values.items()}
+
+
+def set_apart(values: Mapping[str, Any], table: str, reserved: Collection[str]) -> dict[str, Any]:
+    """Return a `table` of the client's own names, with a prefix for each that would pass for a `reserved` one."""
+    return {f"{table}.{name}" if name in reserved else name: value for name, value in values.items()}
 
 
 def listed(items: list[str], separator: str = ", ") -> str:

@@ -9,11 +9,12 @@ from typing import Any
 
 from labsupport.observe.wiretap.events import Caption
 from labsupport.observe.wiretap.http import HttpReader
-from labsupport.observe.wiretap.narrators.fields import MASK, compact, fit, listed, settings, word
+from labsupport.observe.wiretap.narrators.fields import MASK, Verbatim, compact, fit, listed, settings, with_units, word
 from labsupport.observe.wiretap.narrators.narrator import Narrator
 from labsupport.observe.wiretap.reader import as_text
 
 BASE64_FIELDS = ("key", "value", "range_end", "keys")
+ETCD_DURATIONS = ("TTL", "grantedTTL")
 ROUTINE_CALLS = ("maintenance/status", "auth/authenticate", "/health", "/version", "DescribeTable", "ListTables")
 # These are the keys with which DynamoDB marks the type of an attribute's value.
 ATTRIBUTE_TYPES = ("S", "N", "B", "BOOL", "NULL", "L", "M", "SS", "NS", "BS")
@@ -89,23 +90,18 @@ def _etcd(call: str, status: str, content: dict[str, Any]) -> Caption:
     values |= values.pop("create_request", {})
     if isinstance(values.get("error"), dict):  # A stream reports an error as an object.
         values["error"] = values["error"].get("message")
+    values = with_units(values, ETCD_DURATIONS, "s")
     parts = [f"{name}={_etcd_text(value)}" for name, value in values.items()]
     return Caption(label, fit(label, *parts), call in ROUTINE_CALLS)
 
 
-class _Verbatim(str):
-    """Text that is already formatted, and needs no quotes."""
-
-    __slots__ = ()
-
-
-def _comparison(fields: dict[str, Any]) -> _Verbatim:
+def _comparison(fields: dict[str, Any]) -> Verbatim:
     """Format one comparison of a transaction as etcdctl does, such as ``create(leader) = 0``."""
     operators = {"EQUAL": "=", "GREATER": ">", "LESS": "<", "NOT_EQUAL": "!="}
     result = fields.get("result", "EQUAL")
     operands = [_etcd_text(value) for name, value in fields.items() if name not in ("key", "target", "result")]
     target = str(fields.get("target", "VERSION")).lower()
-    return _Verbatim(f"{target}({fields.get('key')}) {operators.get(result, result)} {' '.join(operands) or 0}")
+    return Verbatim(f"{target}({fields.get('key')}) {operators.get(result, result)} {' '.join(operands) or 0}")
 
 
 def _etcd_value(value: Any, name: str = "") -> Any:
@@ -118,7 +114,7 @@ def _etcd_value(value: Any, name: str = "") -> Any:
         try:
             return as_text(base64.b64decode(value, validate=True))
         except (ValueError, TypeError):
-            return _Verbatim(f"{compact(value)} (not Base64)")
+            return Verbatim(f"{compact(value)} (not Base64)")
     return MASK if name in ("password", "token") else value
 
 
@@ -127,7 +123,7 @@ def _etcd_text(value: Any) -> str:
     if isinstance(value, list):
         return f"[{listed([_etcd_text(item) for item in value])}]"
     if not isinstance(value, dict):
-        return value if isinstance(value, _Verbatim) else compact(value)
+        return compact(value)
     parts = []
     for name, content in value.items():
         operation = re.fullmatch(r"(?:request|response)_?(\w+)", name)

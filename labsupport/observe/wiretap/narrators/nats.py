@@ -10,7 +10,7 @@ import json
 from typing import Any
 
 from labsupport.observe.wiretap.events import Caption
-from labsupport.observe.wiretap.narrators.fields import fit, quoted, settings
+from labsupport.observe.wiretap.narrators.fields import fit, quoted, settings, with_units
 from labsupport.observe.wiretap.narrators.narrator import Narrator
 from labsupport.observe.wiretap.nats import VERBS_WITH_PAYLOAD, read_message
 from labsupport.observe.wiretap.reader import as_text
@@ -23,6 +23,17 @@ METADATA_CALLS = ("INFO", "STREAM.INFO", "STREAM.NAMES", "CONSUMER.INFO")
 READ_CALLS = ("STREAM.MSG.GET.", "DIRECT.GET.")
 IDLE_STATUSES = ("100", "404", "408")  # These stand for a heartbeat, no messages, and an expired pull request.
 STATUS_NAMES = {"503": "503 No Responders"}  # The server sends this status without a description.
+# JetStream counts these in nanoseconds, whereas its Python client takes seconds.
+DURATIONS = (
+    *("ack_wait", "backoff", "delay", "duplicate_window", "expires"),
+    *("idle_heartbeat", "inactive_threshold", "max_age", "max_expires"),
+)
+RESERVED = ("reply", "stream_seq", "num_delivered")  # A header with such a name would pass for the message's field.
+
+
+def in_seconds(values: dict[str, Any]) -> dict[str, Any]:
+    """Return JetStream's settings with each duration in seconds, followed by that unit."""
+    return with_units(values, DURATIONS, "s", per_unit=10**9)
 
 
 class NatsNarrator(Narrator):
@@ -43,7 +54,7 @@ class NatsNarrator(Narrator):
         if verb not in VERBS_WITH_PAYLOAD:
             return self._control(verb, words)
         first, *headers = map(as_text, parsed.headers.split(b"\r\n"))
-        headers = [header.replace(": ", "=", 1) for header in headers if header]
+        headers = [_header(header) for header in headers if header]
         if sent:
             return self._publish(verb, words[0], reply, headers, parsed.body)
         return self._deliver(verb, words[0], reply, first.partition(" ")[2], headers, parsed.body)
@@ -79,13 +90,16 @@ class NatsNarrator(Narrator):
         if subject.startswith(ACK):
             text = as_text(body) or "+ACK"  # An empty payload is an acknowledgement too.
             name = text.split()[0]
+            if options := _json(body.partition(b" ")[2]):
+                text = fit(name, *settings(in_seconds(options)))
             meaning = "(in progress)" if name == "+WPI" else ""
             return Caption(name, fit(text, meaning, *_position(subject), self._deliveries.get(subject, "")))
         if subject.startswith(API):
             call = subject.removeprefix(API)
             request = _json(body)
             values = request.get("config", request)
-            shown = settings({name: value for name, value in values.items() if value}) if values else [as_text(body)]
+            chosen = in_seconds({name: value for name, value in values.items() if value})
+            shown = settings(chosen) if values else [as_text(body)]
             label = ".".join(part for part in call.split(".")[:3] if part.isupper())
             return Caption(label, fit(verb, subject, *shown), call.startswith((PULL, *METADATA_CALLS)))
         is_plain_request = reply and not subject.startswith("$KV.")
@@ -109,6 +123,11 @@ class NatsNarrator(Narrator):
             return Caption(verb, fit(verb, *settings(_json(body)), f"(for {request})"))
         reply_to = f"reply={self._subject(reply)}" if reply else ""
         return Caption(verb, fit(verb, self._subject(subject), reply_to, *headers, self._payload(body)))
+
+
+def _header(line: str) -> str:
+    prefix = "headers." if line.partition(":")[0] in RESERVED else ""
+    return prefix + line.replace(": ", "=", 1)
 
 
 def _api_response(verb: str, request: str, headers: list[str], body: bytes) -> Caption:
