@@ -13,12 +13,19 @@ from labsupport.checks.nats.server import lent
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.observe.wiretap import Stop, WireEvent
+from labsupport.observe.wiretap.narrators.fields import compact
+from labsupport.observe.wiretap.narrators.nats import in_seconds
 from labsupport.services.probes import nats as wire_nats
 
 # A check postpones a message's redelivery by this many seconds, so that it does not happen in the current test case.
 LONG_DELAY_S = 60
 SLOW_JOB_ACK_WAITS = 3.5  # A slow job lasts for this many ack waits, because a consumer may extend only the first.
 MAX_OUTLASTED_S = 10.0  # A slow job or a backlog outlasts the ack wait that the consumer has chosen, up to this length.
+MAX_ACK_WAIT_S = 3600  # The check forces each redelivery after a crash, so it compares the setting with this bound.
+SHOWN_SETTINGS = (
+    *("durable_name", "filter_subject", "deliver_policy"),
+    *("ack_policy", "ack_wait", "backoff", "max_deliver"),
+)
 NOT_OVERWRITTEN = "no update is overwritten"  # This is cited like the phrases in `consumer.base`.
 
 
@@ -57,9 +64,8 @@ class StreamConsumer(Consumer):
         They list the errors of the NATS client, the settings of the learner's JetStream consumer, and what
         the database contains.
         """
-        config = self.source.consumer.get("config", {})
-        shown = ("durable_name", "filter_subject", "deliver_policy", "ack_policy", "ack_wait", "max_deliver")
-        settings = ", ".join(f"{name} {config[name]}" for name in shown if name in config)
+        config = in_seconds(self.source.consumer.get("config", {}))
+        settings = ", ".join(f"{name} {compact(config[name])}" for name in SHOWN_SETTINGS if name in config)
         return [*self.drivers.callback_errors(), f"your consumer: {settings}", *super().facts()]
 
     def job_outlasts_ack_wait(
@@ -135,6 +141,22 @@ class StreamConsumer(Consumer):
             requirement=ACKNOWLEDGED,
         )
         return extended
+
+    def must_bound_ack_wait(self, misconception: Misconception = "") -> None:
+        """Require an ack wait of at most an hour for every delivery. Each delay in `backoff` is the ack wait of one."""
+        config = self.source.consumer["config"]
+        longest_s = max([config.get("ack_wait", 0), *config.get("backoff", ())]) / 1e9
+        setting = "a delay in `backoff`" if config.get("backoff") else "an ack wait"
+        self.must(
+            longest_s <= MAX_ACK_WAIT_S,
+            misconception=misconception,
+            sentence=f"your consumer has {setting} of {longest_s:,.15g} s, "
+            "so a message that is in flight at a crash can wait that long for its redelivery",
+            expected=f"at most {MAX_ACK_WAIT_S:,} s (nats-py takes seconds)",
+            got=f"{longest_s:,.15g} s",
+            at=("-> NATS", "CONSUMER.", "CREATE"),
+            requirement="The ack wait, and each delay in `backoff`, must be at most an hour.",
+        )
 
     def _extends_ack_wait(self, job: Job, ack_wait_s: float) -> bool:
         """Return whether the consumer keeps JetStream from redelivering a job that takes longer than `ack_wait_s`.

@@ -351,6 +351,7 @@ class Billing(StreamConsumer):
             return len(self.worker.heard("pricing"))
 
         self.until(lambda: pricings() or self.settled(job), what=f"{job} to be priced", requirement=1)
+        self.must_bound_ack_wait(misconception="work_longer_than_ack_wait")
         config = self.source.consumer["config"]
         extended = self.job_outlasts_ack_wait(
             job, ACK_WAIT_S, acknowledged_early="ack_before_work", never_acknowledged="never_acks"
