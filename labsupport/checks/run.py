@@ -523,7 +523,8 @@ def _recorded(answer: Answer, run: Run, fields: Mapping[str, Any], has_passed: b
     findings = (*fields.get("evidence", ()), *run.scene.describe_inputs())
     has_lines = answer.detail is Detail.LINES
     try:
-        record = assembly.assemble(run.scene, children, findings, got=fields.get("got", ""), has_setup=has_lines)
+        is_diagnosed = bool(fields.get("misconception"))
+        record = assembly.assemble(run.scene, children, findings, fields.get("got", ""), has_lines, is_diagnosed)
         if record and has_lines:
             record = dataclasses.replace(record, output=output_of(answer.children, has_passed))
         return {"record": record, "evidence": text.as_lines(record)} if record else {}

@@ -111,6 +111,7 @@ class CaseEvent:
         subject: For a note that the check holds, releases or drops a message, that message.
         last_line: For an event without a `place`, the line that its process was running, or had run last.
         is_on_line: Whether the event belongs to the line of its `place`. A return may only have come after that line.
+        is_earlier: Whether this is an exception of an earlier test case.
     """
 
     at_s: float
@@ -133,6 +134,7 @@ class CaseEvent:
     subject: CaseEvent | None = dataclasses.field(default=None, repr=False)
     last_line: CaseEvent | None = dataclasses.field(default=None, repr=False)
     is_on_line: bool = True
+    is_earlier: bool = False
 
     @property
     def route(self) -> tuple[str, str]:

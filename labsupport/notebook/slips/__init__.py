@@ -55,6 +55,7 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     lines = list({slip.place: str(slip) for slip in slips}.values())[:MAX_SLIPS]
     if not certain and not verdict.misconception and verdict.outcome is Outcome.FAIL:
         lines += exceptions.clues(code, verdict)
+        lines += exceptions.unplaced(verdict, lines)
     if not replaces_diagnosis:
         verdict = dataclasses.replace(verdict, symptom=_symptom(verdict, slips, lines))
     if not lines:
@@ -64,7 +65,8 @@ def explain(exercise: Exercise, verdict: Verdict, answer: Answer, code: Code | N
     if record and not verdict.misconception and record.opening.kind not in (EventKind.SEND, EventKind.EXCEPTION):
         faults = [event for event in record.events if event.is_escape(Nature.FAULT)]
         record = dataclasses.replace(record, opening=faults[-1]) if faults else record
-    has_lead = bool(record and record.opening.raised and (record.is_named or not verdict.misconception))
+    has_raised = record and record.opening.raised and not record.opening.is_earlier
+    has_lead = bool(record and has_raised and (record.is_named or not verdict.misconception))
     comes_first = bool(certain or causes or has_lead)
     # A simulated node reports its exception only in the summary, so the typo that raised it is found in the source.
     is_typo = verdict.expected == NO_EXCEPTION and any(f", line {slip.line}: " in verdict.summary for slip in certain)
@@ -93,16 +95,19 @@ def _symptom(verdict: Verdict, slips: list[Slip], lines: list[str]) -> str:
     When an answer first meets a fault, the line that raises is usually right, and the handling is yet to be written.
     """
     observed = RAISING_LINE.sub("", verdict.summary) if verdict.expected == NO_EXCEPTION else verdict.summary
-    raised = {str(slip): slip.raised for slip in slips if slip.raised and str(slip) in lines}
+    raised = {str(slip): slip for slip in slips if slip.raised and str(slip) in lines}
     if not raised and observed == verdict.summary:
         return ""
-    errors = [f"{RAISED} `{error}`" for error in raised.values() if error.partition(":")[0] not in observed]
+    unnamed = [slip for slip in raised.values() if slip.raised.partition(":")[0] not in observed]
+    errors = [f"{RAISED} `{slip.raised}`{slip.when}" for slip in unnamed]
     others = [line for line in lines if line not in raised]
     return "\n".join([*map(as_sentence, dict.fromkeys([observed, *errors])), *others])
 
 
 def _opened_at(record: CaseRecord, slip: Slip) -> CaseRecord:
-    """Return the record with the first run of a slip's line as its opening, if that line has run."""
+    """Return the record with the first run of a slip's line as its opening, if that line has failed here."""
+    if slip.when:
+        return record
     wanted = (display_name(slip.file), slip.line)
     for event in (*record.events, *record.setup):
         if event.kind is EventKind.LINE and event.place and (event.place.function.file, event.place.line) == wanted:

@@ -31,6 +31,7 @@ class Slip:
         is_certain: Whether it is a defect whatever the learner intended.
         is_cause: Whether it has made this check fail. The line may still be right, and only lack error handling.
         raised: The exception that the line has raised, if nothing else speaks against the line.
+        when: Words that follow the exception if it is not from the failing test case.
     """
 
     file: str
@@ -40,6 +41,7 @@ class Slip:
     is_certain: bool = True
     is_cause: bool = False
     raised: str = ""
+    when: str = ""
 
     @property
     def place(self) -> str:

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import ast
+import dataclasses
 import difflib
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from labsupport.checks.answer import Answer
 from labsupport.node.case_record import Nature
-from labsupport.node.text import quotable
+from labsupport.node.text import masked, quotable
 from labsupport.node.verdict import Verdict
 from labsupport.notebook.slips.code import Code, Slip, is_own, name_of
 from labsupport.notebook.slips.statements import missing_await
@@ -38,6 +39,8 @@ NEVER_AWAITED = re.compile(r":(\d+): RuntimeWarning: coroutine '(?:.*\.)?(\w+)' 
 LAMBDA_TAKES = re.compile(r"<lambda>\(\) takes (\d+) positional")
 CALLED_WRONGLY = re.compile(r"TypeError: (?:\S+\.)?(\w+|<lambda>)\(\) (?:takes|missing|got)")
 MISSING_KEY = re.compile(r"KeyError(?:: |\()'(\w+)'")
+ELSEWHERE = " in another test case"
+COMPARED_CHARS = 100  # The record shortens a long message, so only its beginning identifies an exception.
 BYTES = re.compile(r"""(?:^|[\s"(\[{=])b'[^\s,:)\]}]""")
 
 
@@ -46,6 +49,7 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
     own_files = set(map(os.path.basename, code.sources))
     evidence = "\n".join([*(verdict.record.findings if verdict.record else verdict.evidence), verdict.got])
     escaped = _escaped(verdict)
+    findings = evidence
     evidence += "".join(f"\n{failure.lines[-1]}" for failure in escaped)
     # If the code assigns an attribute somewhere, its absence is a matter of order and not of spelling.
     stored = {node.attr for node in code.all(ast.Attribute) if is_own(node) and isinstance(node.ctx, ast.Store)}
@@ -62,28 +66,51 @@ def find(code: Code, verdict: Verdict, answer: Answer) -> Iterator[Slip]:
         is_defect = bool(DEFECT.match(error)) and not (error.endswith(set_elsewhere) or WRONG_JSON_TYPE.search(error))
         # Any other exception may be the correct response to an earlier test case.
         is_relevant = failure.kind in evidence or failure.kind in ("TypeError", "UnboundLocalError")
-        if verdict.misconception and failure.kind not in LANGUAGE_ERRORS:
-            is_relevant = False  # A timeout, for example, is the injected fault and not the mistake.
+        is_here = _is_from_failing_case(failure, frames, verdict, findings)
+        when = ELSEWHERE if verdict.record and not is_here else ""
+        if failure.kind not in LANGUAGE_ERRORS:
+            # A timeout, for example, is the injected fault and not the mistake. One class has many errors.
+            is_relevant = is_relevant and not verdict.misconception and (is_here or failure in escaped)
         cause = escaped.get(failure)
-        if frames and (callbacks := _wrongly_called_back(code, error, frames[-1])):
-            for callback in callbacks:
-                text = f"This function is called back with arguments that do not fit its parameters: `{error}`."
-                yield code.slip(callback, text, is_certain=len(callbacks) == 1)
+        if frames and (callbacks := _wrongly_called_back(code, error, frames[-1].line)):
+            yield from _callback_slips(code, callbacks, error, when)
         elif frames and (is_defect or is_relevant or cause is not None):
-            text = f"This line raised `{error}`."
+            text = f"This line raised `{error}`{when}."
             if USED_COROUTINE.search(error):
                 text += AWAIT_GUESS
             frame = frames[-1]
             raised = "" if is_defect else error
-            yield Slip(frame.file, frame.line, frame.source, text, is_defect, cause is Nature.MISTAKE, raised)
+            yield Slip(frame.file, frame.line, frame.source, text, is_defect, cause is Nature.MISTAKE, raised, when)
         elif is_defect:  # A call with the wrong arguments fails in the caller, which may be a library.
-            for function in _wrongly_called(code, error):
-                yield code.slip(function, f"These parameters do not fit the call: `{error}`.")
+            functions = _wrongly_called(code, error)
+            for function in functions:
+                slip = code.slip(function, f"These parameters do not fit the call{when}: `{error}`.")
+                yield dataclasses.replace(slip, when=when)
+            if not functions:
+                yield from _callback_slips(code, _wrongly_called_back(code, error, line=0), error, when)
     for child in answer.children:
         for line, name in NEVER_AWAITED.findall(child.printed):
             for call in code.calls(name):
                 if call.lineno == int(line) and isinstance(code.parent(call), ast.Expr):
                     yield missing_await(code, call)
+
+
+def _callback_slips(code: Code, callbacks: Sequence[ast.AST], error: str, when: str) -> Iterator[Slip]:
+    text = f"This function is called back{when} with arguments that do not fit its parameters: `{error}`."
+    for callback in callbacks:
+        yield dataclasses.replace(code.slip(callback, text, is_certain=len(callbacks) == 1), when=when)
+
+
+def _is_from_failing_case(failure: Failure, frames: Sequence[Frame], verdict: Verdict, findings: str) -> bool:
+    """Return whether the failing case shows an exception with this class and message, and on no other line."""
+    message = masked(failure.message).partition("\n")[0][:COMPARED_CHARS]
+    events = [event for event in verdict.record.events if not event.is_earlier] if verdict.record else []
+    texts = [findings, *(event.text for event in events)]
+    same = [event for event in events if event.raised and event.raised.kind == failure.kind and message in event.text]
+    lines = {event.place.line for event in same if event.place}
+    if lines and frames:
+        return any(frame.line in lines for frame in frames)
+    return any(failure.kind in text and message in text for text in texts)
 
 
 def _reported_by(child: Child) -> list[Failure]:
@@ -102,7 +129,7 @@ def _escaped(verdict: Verdict) -> dict[Failure, Nature | None]:
     record = verdict.record
     found: dict[Failure, Nature | None] = {}
     for event in record.events if record else ():
-        is_cause = bool(record and record.is_named and event is record.opening)
+        is_cause = bool(record and record.is_named and event is record.opening and not event.is_earlier)
         if event.raised and (is_cause or event.is_escape(Nature.MISTAKE) or event.is_escape(Nature.FAULT)):
             place = event.place
             frames = (Frame(place.function.file, place.line, place.function.name, place.code),) if place else ()
@@ -118,8 +145,8 @@ def _wrongly_called(code: Code, error: str) -> list[ast.AST]:
     return [one for one in code.functions if re.search(rf"\b{one.name}\(\) (takes|missing|got)", error)]
 
 
-def _wrongly_called_back(code: Code, error: str, frame: Frame) -> list[ast.AST]:
-    """Return the callbacks that a TypeError can refer to, unless the line in `frame` may have chosen the arguments.
+def _wrongly_called_back(code: Code, error: str, line: int) -> list[ast.AST]:
+    """Return the callbacks that a TypeError can refer to, unless the learner's `line` may have chosen the arguments.
 
     Python reports the wrong parameters of a signal handler on whichever line the signal has interrupted. A library's
     function is represented by the place where the learner passes it.
@@ -128,7 +155,7 @@ def _wrongly_called_back(code: Code, error: str, frame: Frame) -> list[ast.AST]:
     if not named:
         return []
     calls = code.all(ast.Call)
-    here = [call for call in calls if call.lineno <= frame.line <= (call.end_lineno or 0)]
+    here = [call for call in calls if call.lineno <= line <= (call.end_lineno or 0)]
     if any(_may_call(code, call, named[1]) for call in here):
         return []
     # The learner's own function may call its argument under any name, and so it may a lambda in a variable.
@@ -160,6 +187,16 @@ def _scope_of(code: Code, node: ast.AST) -> str:
     return f"{function.name}.<locals>." if function else ": "
 
 
+def unplaced(verdict: Verdict, shown: Sequence[str]) -> list[str]:
+    """Return a sentence about the earlier exception that the record marks, unless one of those `shown` quotes it."""
+    opening = verdict.record.opening if verdict.record else None
+    if not (opening and opening.is_earlier and opening.raised):
+        return []
+    error = quotable(Failure(opening.raised.kind, opening.raised.message).lines[-1])
+    is_quoted = any(error in sentence for sentence in shown)
+    return [] if is_quoted else [f"In an earlier test case, the process that runs your code raised `{error}`."]
+
+
 def clues(code: Code, verdict: Verdict) -> Iterator[str]:
     """Yield the signs of a slip that cannot be traced to one of the learner's lines."""
     if BYTES.search(verdict.got) and not BYTES.search(f"{verdict.expected} {verdict.summary}"):
@@ -167,5 +204,7 @@ def clues(code: Code, verdict: Verdict) -> Iterator[str]:
     for frames, kind, message in TRACEBACK.findall(verdict.printed):
         error = quotable(f"{kind}: {message}")
         if DEFECT.match(error) and not any(os.path.basename(file) in frames for file in code.sources):
-            yield f"A library raised `{error}`. Check the order and the types of the values that you pass to it."
+            is_here = not verdict.record or _is_from_failing_case(Failure(kind, message), (), verdict, verdict.got)
+            when = "" if is_here else ELSEWHERE
+            yield f"A library raised `{error}`{when}. Check the order and the types of the values that you pass to it."
             return

@@ -15,7 +15,7 @@ from labsupport.observe.child import Child
 from labsupport.observe.record import folding
 from labsupport.observe.record.activity import SIGNALS, Activity, Write
 from labsupport.observe.record.calls import calls_of
-from labsupport.observe.record.opening import choose_opening, ending_of, last_mention
+from labsupport.observe.record.opening import choose_opening, ending_of, last_mention, start_of_timeout
 from labsupport.observe.record.scene import Proof, Scene
 from labsupport.observe.wiretap import WireEvent
 
@@ -37,7 +37,12 @@ class _Found(NamedTuple):
 
 
 def assemble(
-    scene: Scene, children: Sequence[Child], findings: Sequence[str], got: str, has_setup: bool = False
+    scene: Scene,
+    children: Sequence[Child],
+    findings: Sequence[str],
+    got: str,
+    has_setup: bool = False,
+    is_diagnosed: bool = False,
 ) -> CaseRecord | None:
     """Return the record of the scene's last test case, or None if nothing has happened.
 
@@ -47,6 +52,7 @@ def assemble(
     Args:
         findings, got: The check's own evidence, and what the verdict says that the code did.
         has_setup: Whether to add `CaseRecord.setup`. Graded feedback leaves it out.
+        is_diagnosed: Whether the verdict names a misconception.
     """
     cases = scene.cases or [("", -math.inf)]
     named_at = scene.proof.at if isinstance(scene.proof, WireEvent) else math.inf
@@ -69,12 +75,13 @@ def assemble(
     since_launch = [one for one in found if one.event.at_s > launched_at]
     escaped = None if scene.expects_exceptions else _final_escape(since_launch)
     proof = _proof_in(found, setup, scene.proof, activities)
+    mistakes = [] if scene.expects_exceptions else _earlier_mistakes(list(activities.values()), began_at)
+    if scene.expired_wait and not is_diagnosed:
+        proof = start_of_timeout(proof, mistakes, scene.expired_wait.actor.name)
     opening, is_named, is_proven = choose_opening(events, proof, got, scene.expects_exceptions)
     earlier = _shortened_setup(setup, opening, began_at)
     start = (earlier or events)[0].at_s
-    if not scene.expects_exceptions:
-        events = [*_earlier_mistakes(list(activities.values()), began_at), *events]
-    events = _shortened(events, opening, MAX_EVENTS)
+    events = _shortened([*mistakes, *events], opening, MAX_EVENTS)
     for event in (*earlier, *events):
         event.at_s = max(0.0, event.at_s - start)
         if event.ended_s is not None:
@@ -197,7 +204,7 @@ def _earlier_mistakes(activities: Sequence[Activity], began_at: float) -> list[C
     """Return the last exceptions of earlier test cases that may have left a running process unable to do its work."""
     mistakes = {
         event.text: dataclasses.replace(
-            event, at_s=began_at, text=f"{event.text} (in an earlier test case)", during=None
+            event, at_s=began_at, text=f"{event.text} (in an earlier test case)", during=None, is_earlier=True
         )
         for activity in activities
         for event in activity.events

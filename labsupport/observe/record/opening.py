@@ -15,7 +15,18 @@ def ending_of(events: Sequence[CaseEvent]) -> CaseEvent | None:
     kills = [event for event in events if event.kind is EventKind.KILL]
     steps = [event for event in events if event.kind in (EventKind.LINE, EventKind.RETURN)]
     others = [event for event in events if event.kind is EventKind.EXIT or event.place or event.last_line]
-    return next(reversed(kills or steps or others), None)
+    return next((event for event in reversed(kills or steps or others) if not event.is_routine), None)
+
+
+def start_of_timeout(proof: CaseEvent | None, earlier_mistakes: Sequence[CaseEvent], actor: str) -> CaseEvent | None:
+    """Return the event to mark if a wait for the process `actor` has timed out, and the check does not know why.
+
+    An earlier exception may have left the code unable to act. A heartbeat or an empty poll explains nothing.
+    """
+    own = [event for event in earlier_mistakes if event.process == actor]
+    if earlier_mistakes:
+        return (own or earlier_mistakes)[-1]
+    return None if proof and proof.is_routine else proof
 
 
 def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent | None:
@@ -42,6 +53,9 @@ def choose_opening(
         cited = [event for event in cited if not event.is_escape(Nature.DELIBERATE)]
     if cited:
         return cited[-1], True, cited[-1].text != ABORT
+    if proof and proof.kind is EventKind.SEND:
+        # What a library raises after the message that the check objects to, on no line of the code, is a side effect.
+        mistakes = [event for event in mistakes if event.place or event.at_s < proof.at_s]
     if mistakes:
         return mistakes[0], True, not _is_own_raise(mistakes[0])
     if proof:
