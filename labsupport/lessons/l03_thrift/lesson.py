@@ -267,6 +267,7 @@ LESSON = Lesson(
                     5,
                     "If no reply arrives within `timeout_s` seconds, raise an exception.",
                     ["seconds_for_milliseconds", "returns_nothing_for_a_timeout", "waits_for_ever"],
+                    known_as=["a call waits for its timeout"],
                 ),
                 Requirement(
                     5,

@@ -139,12 +139,12 @@ LESSON = Lesson(
                     passage="The idempotent producer",
                     question=(
                         "The broker stores Ann's `+10`, its response is lost, and the client library resends "
-                        "the batch by itself. What would the batch have to carry for the broker to recognize it, and "
-                        "does this client add that by default?"
+                        "the batch, unless you have turned retries off. What would the batch have to carry for the "
+                        "broker to recognize it, and does this client add that by default?"
                     ),
                     hint=(
-                        "The client already retries. Set `enable.idempotence` to True, so that the broker can detect "
-                        "the duplicate."
+                        "The client retries by default, so leave `retries` unset. Set `enable.idempotence` to True, so "
+                        "that the broker can detect the duplicate."
                     ),
                     weight=2,
                 ),

@@ -125,6 +125,8 @@ class Echoes(Trial):
         sent = self.play({"echo": self.kind, **clients}, 22.0).trace.of_kind("send")
         requests = [event for event in sent if event.node != "echo"]
         responses = [event for event in sent if event.node == "echo"]
+        # Only the last case fails a missing request ID. The others have no completed call to show, so they get no tick.
+        self.goals["each response reaches its caller"] = all("in_reply_to" in event.fields for event in responses)
         first_responses: dict[object, Event] = {}  # This maps each request's message ID to its first response.
         for response in responses:
             reply_target = (response.peer, response.fields.get("in_reply_to"))

@@ -247,13 +247,14 @@ class ShopStage(GrpcStage):
             if_retried: call_counts[method] > 1,
             if_unknown: call.status is StatusCode.UNKNOWN and call.status is not code,
         }
+        needless_take = self.last_sent(about="Take(") if method == "Price" else None
         self.must(
             is_correct,
             misconception=misconceptions,
             sentence=f"Buy must stop with {code.name} when {method} fails with that code, but it did not",
             expected=f"Price calls: 1, Take calls: {method == 'Take':d}, status: {code.name}",
             got=f"Price calls: {call_counts['Price']}, Take calls: {call_counts['Take']}, status: {call}",
-            at=self.last_sent(about=f"{method}(") if call_counts[method] > 1 else call.ending,
+            at=self.last_sent(about=f"{method}(") if call_counts[method] > 1 else needless_take or call.ending,
             requirement=1 if call.status is code and call_counts[method] == 1 else 6,
         )
         shortfall_s = -min(overrun_s for _, _, overrun_s in self.depot_timeouts())

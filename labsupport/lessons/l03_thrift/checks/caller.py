@@ -339,6 +339,7 @@ class CallerStage(RpcStage):
             sentence=f"your Caller stopped waiting after {waited_s:.1f} s, although timeout_s was {timeout_s:g}",
             expected=f"{timeout_s:g} s",
             at=future.reply,
+            requirement="a call waits for its timeout",
         )
         next_call = self.begin_call("call", caller, "find", "next")
         # A Caller that reuses the connection leaves its request unread behind the held call.
