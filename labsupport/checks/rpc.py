@@ -35,6 +35,7 @@ from typing import Any, TypeVar
 from labsupport.checks.stage import Stage
 from labsupport.observe.child.failures import ChildEnded
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.child.returned import Returned
 from labsupport.observe.wiretap import Caption, Stop, WireEvent, Wiretap, one_line
 
 T = TypeVar("T")
@@ -104,10 +105,6 @@ class RpcStage(Stage):
         """Return the text of a call in either direction. Override this if a driver's function hides the learner's."""
         return format_call(function, arguments)
 
-    def describe_result(self, function: str, result: Any) -> str:
-        """Return the text of a driver's result. Override this if the learner's code did not return that value."""
-        return format_result(result)
-
     # ---------------------------------------------------------------- the history
 
     def before_each(self) -> None:
@@ -176,14 +173,14 @@ class RpcStage(Stage):
         self.exchanges("check", function, text, sent=False)
         asked = self.peer.ask(function, *arguments)
         self.until(asked.done, what=f"{one_line(text)} to return")
-        self.last_reply = self.passes(_outcome(asked, functools.partial(self.describe_result, function)))
+        self.last_reply = self.passes(_outcome(asked))
         return asked
 
     def begin_call(self, function: str, *arguments: Any) -> ShownCall:
         """Call a function in the child process without waiting, and return a future for its result."""
         text = self.describe_call(function, arguments)
         ask = functools.partial(self.peer.ask, function, *arguments)
-        return shown_call(self.wire, self.who, text, ask, functools.partial(self.describe_result, function))
+        return shown_call(self.wire, self.who, text, ask)
 
     def ask(self, function: str, *arguments: Any) -> Any:
         """Call a function in the child process and return its result. If it raises, the learner's answer fails."""
@@ -211,19 +208,7 @@ def format_call(function: str, arguments: Sequence[Any]) -> str:
     return f"{function}({', '.join(map(repr, arguments))})"
 
 
-def as_pair(value: Any) -> Any:
-    """Return a pair from a child process as the tuple that an exercise asks for. It arrives as a list."""
-    return tuple(value) if isinstance(value, list) and len(value) == 2 else value
-
-
-def format_result(result: Any) -> str:
-    is_long_list = isinstance(result, list) and len(result) > 2  # The end of its text may be cut off.
-    return f"returns {f'{len(result)} items: ' if is_long_list else ''}{result!r}"
-
-
-def shown_call(
-    wire: Wiretap, who: str, text: str, ask: Callable[[], Future], describe: Callable[[Any], str] = format_result
-) -> ShownCall:
+def shown_call(wire: Wiretap, who: str, text: str, ask: Callable[[], Future]) -> ShownCall:
     """Call `ask`, which calls a function in the process `who`, and show that call as `text` and later its outcome.
 
     The returned future completes only after the outcome is in `wire.shown`, so that a verdict on it includes it.
@@ -232,7 +217,7 @@ def shown_call(
     outcome = ShownCall()
 
     def finish(asked: Future) -> None:
-        result = _outcome(asked, describe)
+        result = _outcome(asked)
         outcome.reply = wire.show_message(who, "check", Caption(result.split()[0], f"{name} {result}"), sent=True)
         if error := asked.exception():
             outcome.set_exception(error)
@@ -244,8 +229,15 @@ def shown_call(
     return outcome
 
 
-def _outcome(asked: Future, describe: Callable[[Any], str]) -> str:
-    return f"raises {asked.exception()}" if asked.exception() else describe(asked.result())
+def _outcome(asked: Future) -> str:
+    if asked.exception():
+        return f"raises {asked.exception()}"
+    result = asked.result()
+    if result is None:  # This was a step of the driver. A None of the learner's arrives in a `Returned`.
+        return "done"
+    value = result.value if isinstance(result, Returned) else result
+    is_long_list = isinstance(value, list) and len(value) > 2  # The end of its text may be cut off.
+    return f"returns {f'{len(value)} items: ' if is_long_list else ''}{result!r}"
 
 
 def beside(function: Callable[..., Any], *arguments: Any) -> Future:

@@ -103,7 +103,7 @@ def test_a_card_says_what_the_check_observed(name, judge, tmp_path):
     ("stored", "shown", "hidden"),
     [
         ("02.3/timeout_taken_as_did_not_happen", "check: returns ('refused', None)", "['"),
-        ("03.3/first_failure_sticks", "created as callers[0]", "returns 0"),
+        ("03.3/first_failure_sticks", "callers[0] = Caller(", "returns 0"),
         ("03.3/late_reply_taken_for_the_next", "got: Item(sku='late', quantity=1)", "['late', 1]"),
         ("04.2/error_taken_for_result", "ask returns ('done', ", "['done'"),
         ("05.1/unnamed-stops_at_refusal", "check: returns [('account-", "[['"),

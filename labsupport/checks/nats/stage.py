@@ -10,7 +10,7 @@ from typing import Any
 
 from labsupport.checks.nats.commands import NatsDrivers
 from labsupport.checks.nats.server import lent
-from labsupport.checks.rpc import ShownCall, format_call, format_result, shown_call
+from labsupport.checks.rpc import ShownCall, format_call, shown_call
 from labsupport.checks.run import Misconception
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Child
@@ -51,11 +51,7 @@ class NatsStage(Stage):
     def order(self, actor: Child, do: str, *arguments: Any) -> ShownCall:
         """Send the command `do` to the child process `actor` without waiting, and return a future for its result."""
         ask = functools.partial(self._drivers.order, actor, do, *arguments)
-        return shown_call(self.wire, self._names[actor], format_call(do, arguments), ask, self.describe_result)
-
-    def describe_result(self, result: Any) -> str:
-        """Return the text of a command's result. Override this if the learner's code did not return that value."""
-        return format_result(result)
+        return shown_call(self.wire, self._names[actor], format_call(do, arguments), ask)
 
     def command(self, actor: Child, do: str = "turn", *arguments: Any) -> Any:
         """Run the command `do` in the child process `actor`, and return its result.

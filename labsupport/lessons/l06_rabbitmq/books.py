@@ -7,16 +7,15 @@ from __future__ import annotations
 
 import functools
 import random
-import reprlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Tell
+from labsupport.observe.child.returned import Returned, as_text, capture
 
 Sent = tuple[str, str, bool]  # The fields are the key, the message and whether it was confirmed.
-Reported = dict[str, list[str]] | str
 Audit = Mapping[str, set[str]]
 
 EXAMPLE = "the example has one lost message"
@@ -72,12 +71,12 @@ def correct_audit(sent: Sequence[Sent], received: Sequence[str]) -> Audit:
     }
 
 
-def run_audits(given: Any, tell: Tell, runs: list[Any], raising: int | None = None) -> list[Reported | None]:
-    """In the child process, return the learner's audit of each run, or its `repr` if it has the wrong form.
+def run_audits(given: Any, tell: Tell, runs: list[Any], raising: int | None = None) -> list[Returned | None]:
+    """In the child process, return the learner's audit of each run.
 
     An exception gives None, so that it fails only its own test case. It propagates in the run with the index `raising`.
     """
-    audits: list[Reported | None] = []
+    audits: list[Returned | None] = []
     for index, (sent, received) in enumerate(runs):
         try:
             audit = given.audit([(key, message, confirmed) for key, message, confirmed in sent], list(received))
@@ -86,13 +85,18 @@ def run_audits(given: Any, tell: Tell, runs: list[Any], raising: int | None = No
                 raise
             audits.append(None)
             continue
-        try:
-            audits.append({name: sorted(map(str, set(audit[name]))) for name in REQUIREMENT_OF})
-        except KeyError as missing:  # Naming the key lets a verdict point to a misspelled one.
-            audits.append(f"{reprlib.repr(audit)} (KeyError: {missing})")
-        except TypeError:
-            audits.append(reprlib.repr(audit))
+        audits.append(capture(audit, _comparable))
     return audits
+
+
+def _comparable(audit: Any) -> dict[str, list[str]] | str:
+    """Return an audit's messages by anomaly. If it has the wrong form, return a remark about that, which may be ""."""
+    try:
+        return {name: sorted(map(as_text, set(audit[name]))) for name in REQUIREMENT_OF}
+    except KeyError as missing:  # Naming the key lets a verdict point to a misspelled one.
+        return f" (KeyError: {missing})"
+    except TypeError:
+        return ""
 
 
 def random_run(random: random.Random) -> tuple[list[Sent], list[str]]:
@@ -163,15 +167,16 @@ class Audits(Stage):
     def compare(self, title: str, up_to: str) -> None:
         """Require that the learner's audit of a run is correct in the anomaly `up_to` and in those before it."""
         sent, received = self.runs[title]
-        audit = self.audits[title] or self.call_audit(raising=list(self.runs).index(title))[title]
+        returned = self.audits[title] or self.call_audit(raising=list(self.runs).index(title))[title]
+        audit = returned.value
         messages = [_sent_for_display(*each) for each in sent]
         evidence = [f"sent: {' '.join(messages)}", f"received: {' '.join(received)}"]
         self.must(
-            not isinstance(audit, str),
+            isinstance(audit, dict),
             misconception="",
             sentence="`audit` did not return a dictionary with three sets or lists of messages",
             expected='the keys "lost", "repeated" and "late", each with a set or a list',
-            got=audit,
+            got=f"{returned}{audit or ''}",
             evidence=evidence,
             requirement=1,
         )
@@ -183,7 +188,7 @@ class Audits(Stage):
                 summary=_first_difference(anomaly, correct[anomaly], got[anomaly]),
                 requirement=REQUIREMENT_OF[anomaly],
                 expected=_for_display(correct),
-                got=_for_display(got),
+                got=returned,
                 evidence=evidence,
             )
 
@@ -192,7 +197,7 @@ class Audits(Stage):
         mistakes = RUNS[title][2] if title in RUNS else {}
         name = next((name for name, summary in mistakes.items() if summary == _summarize(got)), "")
         # A duplicate explains a missed loss only if the audit finds the losses of a run without duplicates.
-        without_duplicates = self.audits[NO_ARRIVAL]
+        without_duplicates = self.audits[NO_ARRIVAL] and self.audits[NO_ARRIVAL].value
         finds_losses = isinstance(without_duplicates, dict) and without_duplicates["lost"]
         return "" if name == "compares_counts" and not finds_losses else name
 

@@ -2,7 +2,8 @@
 
 The check's side is in `process` (start, wait, kill) and `failures`. The child's side is in `main` (load the answer and
 call a driver), `reporting` and `nodes` (host simulated nodes). `reports` and `node_protocol` define the messages
-between the two sides, `peer` lets them call each other's functions, and `fork_server` starts children quickly.
+between the two sides, `returned` captures the learner's results for them, `peer` lets them call each other's functions,
+and `fork_server` starts children quickly.
 """
 
 from labsupport.observe.child.failures import ChildEnded, Failure

@@ -22,6 +22,7 @@ from concurrent.futures import Future
 from typing import Any, NamedTuple
 
 from labsupport.observe.child.inflow import Inflow
+from labsupport.observe.child.returned import from_json, to_json
 
 MAX_LINE_LENGTH = 1_000_000  # A longer line closes the connection. Normal calls carry only names and numbers.
 # The connection closes after this many characters in total, so that a flood cannot exhaust the check's memory.
@@ -131,7 +132,7 @@ class Peer:
             self._socket.shutdown(socket.SHUT_RDWR)
 
     def _send(self, message: Request | Response | ErrorResponse) -> None:
-        line = json.dumps(message, default=repr).encode() + b"\n"
+        line = json.dumps(message, default=to_json).encode() + b"\n"
         try:
             with self._send_lock:
                 self._socket.sendall(line)
@@ -200,7 +201,7 @@ class Peer:
 
 def _parse(line: str) -> Request | Response | ErrorResponse:
     """Decode one message. Raise ValueError or TypeError if it is malformed."""
-    fields = list(json.loads(line))
+    fields = list(json.loads(line, object_hook=from_json))
     if len(fields) == len(Request._fields):
         return Request(*fields)
     if len(fields) == len(Response._fields):

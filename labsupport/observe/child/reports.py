@@ -13,6 +13,8 @@ import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+from labsupport.observe.child.returned import from_json, to_json
+
 # A child sends this event just before it loads the answer. Until then only the course's code has run, so the event and
 # all earlier reports can be trusted.
 LOADING = "loading the answer"
@@ -77,12 +79,12 @@ def encode(report: Report) -> str:
         fields = {"result": report.value}
     else:
         fields = {"failed": report.kind, "message": report.message, "frames": report.frames}
-    return json.dumps(fields, default=repr)
+    return json.dumps(fields, default=to_json)
 
 
 def decode(line: str | bytes) -> Report:
     """Parse one line. The learner's code can write anything, so catch `failures.MALFORMED_REPORT_ERRORS`."""
-    fields = json.loads(line)
+    fields = json.loads(line, object_hook=from_json)
     if "event" in fields:
         return Event(str(fields.pop("event")), fields)
     if "result" in fields:

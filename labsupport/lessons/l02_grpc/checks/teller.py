@@ -9,7 +9,7 @@ from typing import Any
 
 from grpc import StatusCode
 
-from labsupport.checks.rpc import RpcStage, as_pair, obey
+from labsupport.checks.rpc import RpcStage, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l02_grpc.checks.grpc_calls import (
@@ -23,6 +23,7 @@ from labsupport.lessons.l02_grpc.checks.grpc_calls import (
     stub_of,
 )
 from labsupport.lessons.l02_grpc.idl import idl
+from labsupport.observe.child.returned import Returned, capture
 
 SHORT_TIMEOUT_S = 0.3  # Attempts that will get no response use this timeout, to keep the check fast.
 
@@ -45,8 +46,8 @@ def use_teller(given: Any, tell: Any, check: Any, port: int, client: str) -> Non
     """Create a Teller in the child process and make the deposits that the check requests."""
     tellers = [given.Teller(stub_of("Bank", port), client)]
 
-    def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Any:
-        return tellers[-1].deposit(account, amount, attempts=attempts, timeout_s=timeout_s)
+    def deposit(account: str, amount: int, attempts: int, timeout_s: float) -> Returned:
+        return capture(tellers[-1].deposit(account, amount, attempts=attempts, timeout_s=timeout_s))
 
     def restart(name: str) -> None:
         tellers.append(given.Teller(stub_of("Bank", port), name))
@@ -108,12 +109,9 @@ class TellerStage(RpcStage):
             return "the first Teller makes the next deposit"
         return "deposit({!r}, {}, attempts={}, timeout_s={})".format(*arguments)
 
-    def describe_result(self, function: str, result: Any) -> str:
-        return super().describe_result(function, as_pair(result)) if function == "deposit" else "ready"
-
     def deposit(
         self, *faults: str, sign: int = 1, attempts: int = 8, timeout_s: float = 5.0, to_zero: bool = False
-    ) -> tuple[Any, int]:
+    ) -> tuple[Returned, int]:
         """Have the learner's Teller make a deposit, check its requests, and return its result and its attempt count.
 
         Args:
@@ -225,18 +223,18 @@ class TellerStage(RpcStage):
         """Make a deposit that eventually gets a response, and require the Teller to report it as done."""
         outcome, attempts = self.deposit(*faults, **options)
         misconceptions = {
-            "timeout_taken_as_did_not_happen": "silent" in faults and outcome == ["refused", None],
+            "timeout_taken_as_did_not_happen": "silent" in faults and outcome.value == ["refused", None],
             "gives_up_at_once": "lost" in faults and attempts == 1,
         }
         expected = ["done", self.balance]
         self.must(
-            outcome == expected,
+            outcome.value == expected,
             misconception=misconceptions,
             sentence=(
                 f"your Teller did not report the deposit as done with the right balance (attempts made: {attempts})"
             ),
-            expected=as_pair(expected),
-            got=as_pair(outcome),
+            expected=tuple(expected),
+            got=outcome,
             at=self.last_reply,
             requirement=7 if faults and attempts <= len(faults) else "done",
         )
@@ -266,11 +264,11 @@ class TellerStage(RpcStage):
             at=self.last_sent(about="Deposit("),
         )
         self.must(
-            outcome == ["refused", None],
+            outcome.value == ["refused", None],
             misconception="",
             sentence="your Teller did not report a rejected deposit as refused",
             expected=("refused", None),
-            got=as_pair(outcome),
+            got=outcome,
             at=self.last_reply,
         )
         self.must_be_done()
@@ -279,13 +277,13 @@ class TellerStage(RpcStage):
     def all_attempts_unanswered(self) -> None:
         for faults in (("down", "silent"), ("silent", "down")):
             outcome, _ = self.deposit(*faults, attempts=2, timeout_s=SHORT_TIMEOUT_S)
-            misconceptions = {"timeout_taken_as_did_not_happen": outcome == ["refused", None]}
+            misconceptions = {"timeout_taken_as_did_not_happen": outcome.value == ["refused", None]}
             self.must(
-                outcome == ["unknown", None],
+                outcome.value == ["unknown", None],
                 misconception=misconceptions,
                 sentence="no attempt received a response, but your Teller did not report the outcome as unknown",
                 expected=("unknown", None),
-                got=as_pair(outcome),
+                got=outcome,
                 at=self.last_reply,
             )
 
@@ -294,14 +292,14 @@ class TellerStage(RpcStage):
         for fault in ("breaks", *OTHER_CODES):
             outcome, _ = self.deposit(fault)
             self.must(
-                outcome in (["done", self.balance], ["unknown", None]),
-                misconception={"every_error_taken_for_a_refusal": outcome == ["refused", None]},
+                outcome.value in (["done", self.balance], ["unknown", None]),
+                misconception={"every_error_taken_for_a_refusal": outcome.value == ["refused", None]},
                 sentence=(
                     f"the bank applied the deposit and then failed with {str(FAULTS[fault][1]).partition('.')[2]}, "
                     "and your Teller reported the wrong outcome"
                 ),
                 expected="unknown, or done after a retry",
-                got=as_pair(outcome),
+                got=outcome,
                 at=self.last_reply,
             )
         self.try_fault_sequences()
@@ -330,11 +328,11 @@ class TellerStage(RpcStage):
             requirement=7,
         )
         self.must(
-            outcome == [result, None],
+            outcome.value == [result, None],
             misconception="",
             sentence=f"your Teller did not report the outcome as {result}",
             expected=(result, None),
-            got=as_pair(outcome),
+            got=outcome,
             at=self.last_reply,
             requirement=8,
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import logging
 import socket
 import struct
@@ -23,6 +24,7 @@ from labsupport.lessons.l03_thrift.checks.thrift_calls import (
     definition,
     must_use_pair,
 )
+from labsupport.observe.child.returned import Returned, capture, quote
 from labsupport.services.network import ports
 
 SHORT_TIMEOUT_S = 1.5  # This timeout is meant to expire.
@@ -39,28 +41,24 @@ RESETTING_SKU = "reset-connection"  # This does the same with a TCP reset.
 def use_callers(given: Any, tell: Any, check: Any) -> None:
     """Create and use the learner's Caller objects in the child process, as the check requests."""
     api = definition("calculator")
-    callers: list[Any] = []
+    callers: dict[int, Any] = {}
     logging.getLogger("thrift").setLevel("CRITICAL")  # The library would otherwise log every injected fault.
 
-    def caller(port: int, protocol: str, transport: str, timeout_s: float, service: str) -> int:
-        """Create a Caller and return its index."""
-        callers.append(given.Caller(getattr(api, service), port, protocol, transport, timeout_s))
-        return len(callers) - 1
+    def caller(number: int, port: int, protocol: str, transport: str, timeout_s: float, service: str) -> None:
+        """Create the Caller with this index."""
+        callers[number] = given.Caller(getattr(api, service), port, protocol, transport, timeout_s)
 
-    def call(number: int, method: str, *arguments: Any) -> Any:
+    def comparable(got: Any) -> Any:
+        return [got.sku, got.quantity] if isinstance(got, api.Item) else quote(got)
+
+    def call(number: int, method: str, *arguments: Any) -> Returned:
         """Call a method through the Caller with this index."""
-        got = callers[number].call(method, *arguments)
-        return [got.sku, got.quantity] if isinstance(got, api.Item) else repr(got)
+        return capture(callers[number].call(method, *arguments), comparable)
 
     def close(number: int) -> None:
         callers[number].close()
 
     obey(tell, check, caller, call, close)
-
-
-def as_returned(outcome: Any) -> Any:
-    """Return the outcome of the driver's `call` as the learner knows it, in which an item is not a list."""
-    return "Item(sku={!r}, quantity={!r})".format(*outcome) if isinstance(outcome, list) else outcome
 
 
 class CallerStage(RpcStage):
@@ -74,6 +72,7 @@ class CallerStage(RpcStage):
 
     def begin(self) -> None:
         self.api = definition("calculator")
+        self.caller_numbers = itertools.count()
         self.start(use_callers)
 
     def new_server(self, pair: Pair = DEFAULT_PAIR, number: int = 1, port: int = 0) -> ThriftServer:
@@ -101,18 +100,17 @@ class CallerStage(RpcStage):
 
     def describe_call(self, function: str, arguments: Sequence[Any]) -> str:
         if function == "caller":
-            return "Caller({4}, {0}, {1!r}, {2!r}, timeout_s={3:g})".format(*arguments)
+            return "callers[{0}] = Caller({5}, {1}, {2!r}, {3!r}, timeout_s={4:g})".format(*arguments)
         number, *others = arguments
         return format_call(f"callers[{number}].{function}", others)
 
-    def describe_result(self, function: str, result: Any) -> str:
-        if function == "caller":
-            return f"created as callers[{result}]"
-        return f"returns {as_returned(result)}" if function == "call" else "returns"
-
-    def new_caller(self, server: ThriftServer, pair: Pair = DEFAULT_PAIR, timeout_s: float = LONG_TIMEOUT_S) -> int:
+    def new_caller(
+        self, server: ThriftServer, pair: Pair = DEFAULT_PAIR, timeout_s: float = LONG_TIMEOUT_S, service: str = "Shop"
+    ) -> int:
         """Create one of the learner's Caller objects for `server`, and return its index in the child process."""
-        return self.ask("caller", server.port, *pair, timeout_s, "Shop")
+        number = next(self.caller_numbers)
+        self.ask("caller", number, server.port, *pair, timeout_s, service)
+        return number
 
     def new_sku(self) -> str:
         return f"sku-{self.run.random.randrange(10**4):04}"
@@ -126,14 +124,14 @@ class CallerStage(RpcStage):
 
     def must_return_item(self, call: Future, item: list[Any], sentence: str, misconception: str) -> None:
         """Require a finished call to have returned `item`, and not the late reply to an earlier call."""
-        got = call.exception() or call.result()
+        got = None if call.exception() else call.result().value
         misconception = "late_reply_taken_for_the_next" if got == ["late", 1] else misconception
         self.must(
             got == item,
             misconception=misconception,
             sentence=sentence,
-            expected=as_returned(item),
-            got=as_returned(got),
+            expected="Item(sku={!r}, quantity={!r})".format(*item),
+            got=call.exception() or call.result(),
             at=call.reply if isinstance(call, ShownCall) else self.last_reply,
         )
 
@@ -196,7 +194,7 @@ class CallerStage(RpcStage):
                 self.within(delay_s, first.done)
                 self.let_go(held)
                 self.until(first.done, what="the first call to return")
-                got = first.exception() or first.result()
+                got = None if first.exception() else first.result().value
                 slow = f" that took {delay_s} s, although timeout_s was {timeout_s:g}" if delay_s else ""
                 sentence = f"your Caller did not return a reply{slow}"
                 misconceptions = {"seconds_for_milliseconds": "timeout" in str(first.exception())}
@@ -205,7 +203,7 @@ class CallerStage(RpcStage):
                     misconception=misconceptions,
                     sentence=sentence,
                     expected="the reply",
-                    got=as_returned(got),
+                    got=first.exception() or first.result(),
                     at=first.reply,
                 )
                 for _ in range(3):
@@ -243,12 +241,13 @@ class CallerStage(RpcStage):
 
         pair = self.run.random.choice(PAIRS)
         with ThriftServer(self.api.Calculator.Processor(SimpleNamespace(calculate=calculate)), pair) as server:
-            caller = self.ask("caller", server.port, *pair, timeout_s, "Calculator")
+            caller = self.new_caller(server, pair, timeout_s, "Calculator")
             for left, right, expected in divisions:
                 self.story()
                 call = self.attempt("call", caller, "calculate", self.api.Operation.DIVIDE, left, right)
                 requests = len(self.calls_of("calculate"))
-                is_correct = bool(call.exception()) if not right else not call.exception() and call.result() == expected
+                got = None if call.exception() else call.result().value
+                is_correct = got == expected if right else bool(call.exception())
                 self.must(
                     is_correct and requests == 1,
                     misconception="",

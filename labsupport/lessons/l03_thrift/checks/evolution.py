@@ -10,6 +10,7 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.l03_thrift.checks.thrift_calls import definition
 from labsupport.lessons.l03_thrift.checks.versions import exchange_orders
+from labsupport.observe.child.returned import Returned, capture
 
 # Each field ID that must be kept maps to the field's old name, its new name and its type.
 KEPT_FIELDS = {1: ("item", "item", "string"), 2: ("quantity", "pieces", "i32"), 4: ("customer", "customer", "i32")}
@@ -24,9 +25,9 @@ COMMENT = re.compile(r"//[^\n]*|#[^\n]*|/\*.*?\*/", re.S)
 NUMBER = re.compile(r"(?<!\w)(?<!\d\.)\d+(?!\w|\.\d)")  # This matches a standalone number, but not a part of "03.2".
 
 
-def get_new_schema(given: Any, tell: Any) -> Any:
+def get_new_schema(given: Any, tell: Any) -> Returned:
     """Return the learner's IDL from the child process."""
-    return given.new_version()
+    return capture(given.new_version(), lambda text: text if isinstance(text, str) else None)
 
 
 class EvolutionStage(Stage):
@@ -37,16 +38,16 @@ class EvolutionStage(Stage):
     def begin(self) -> None:
         definition("orders")  # Loading the IDL first keeps a failed installation from being blamed on the answer.
         with self.launch("your code", get_new_schema) as child:
-            text = child.result(what="new_version to return")
+            returned = child.result(what="new_version to return")
         self.must(
-            isinstance(text, str),
+            returned.value is not None,
             misconception="",
             sentence="new_version did not return a string",
             expected="the IDL as a string",
-            got=repr(text),
+            got=returned,
             at=" from new_version()",
         )
-        self.text = str(text)
+        self.text = str(returned.value)
 
     def compile_and_exchange(self, text: str) -> dict[str, Any]:
         """Compile the IDL and place the test orders in a process that does not contain the learner's code."""

@@ -14,10 +14,11 @@ import time
 from typing import Any, NamedTuple
 
 from labsupport.checks.nats import NatsStage, decoded, is_obeyed, obeying
-from labsupport.checks.rpc import ShownCall, as_pair
+from labsupport.checks.rpc import ShownCall
 from labsupport.checks.run import situation
 from labsupport.observe.child import Child, Tell, own_work
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.child.returned import Returned, capture
 from labsupport.observe.wiretap import WireEvent
 
 DEFAULT_TIMEOUT_S = 0.5  # A request of nats-py times out after this long by default.
@@ -60,13 +61,13 @@ async def run_both(given: Any, tell: Tell, check: Peer, url: str) -> None:
             raise ComputeFailed
         return sum(numbers)
 
-    async def ask(subject: str, numbers: list[int], timeout_s: float) -> Any:
+    async def ask(subject: str, numbers: list[int], timeout_s: float) -> Returned:
         outcome = await given.ask(nc, subject, [*numbers], timeout_s)
         tell("ask ended", numbers=numbers)
-        return outcome
+        return capture(outcome)
 
-    async def serve(subject: str) -> str:
-        return type(await given.serve(nc, subject, compute)).__name__
+    async def serve(subject: str) -> Returned:
+        return capture(await given.serve(nc, subject, compute), lambda result: type(result).__name__)
 
     async with obeying(tell, check, url, ask=ask, serve=serve) as nc:
         with own_work():
@@ -408,9 +409,6 @@ class Jobs(NatsStage):
         self.wire.show(f"check: its worker replies {json.dumps(reply)} to the request for {call.numbers}")
         self.send(request.reply, json.dumps(reply).encode())
 
-    def describe_result(self, result: Any) -> str:
-        return super().describe_result(as_pair(result))
-
     def _must_return_outcome(self, call: PendingAsk, status: str, value: object = None, **misconceptions: str) -> None:
         """Require ask() to return `status`, and `value` unless that is None.
 
@@ -418,7 +416,7 @@ class Jobs(NatsStage):
         """
         expected = f'("{status}", {"…" if value is None else json.dumps(value)})'
         self.until(lambda: is_obeyed(call.outcome), what=f"ask() to return {expected}")
-        got = call.outcome.result()
+        got = call.outcome.result().value
         got_status, got_value = got if isinstance(got, list) and len(got) == 2 else (got, None)
         is_correct = got_status == status and value in (None, got_value)
         self.must(
@@ -426,7 +424,7 @@ class Jobs(NatsStage):
             misconception=misconceptions.get(str(got_status), ""),
             sentence="ask() reported the wrong outcome",
             expected=expected,
-            got=as_pair(got),
+            got=call.outcome.result(),
             at=call.outcome.reply,
             requirement=OUTCOME_REQUIREMENTS[status],
         )
@@ -436,9 +434,9 @@ class Jobs(NatsStage):
         served = self.order(worker, "serve", self.serve_subject)
         self.until(lambda: is_obeyed(served), what="serve() to return its subscription", by=worker, requirement=1)
         self.must(
-            served.result() == "Subscription",
+            served.result().value == "Subscription",
             misconception="",
-            sentence=f"serve() returned an object of type {served.result()} instead of the subscription",
+            sentence=f"serve() returned {served.result()} instead of the subscription",
             expected="the result of nc.subscribe()",
             at=": serve returns ",
             requirement=1,

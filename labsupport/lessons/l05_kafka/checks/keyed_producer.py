@@ -15,10 +15,11 @@ from typing import Any, TypeVar
 from confluent_kafka import Producer
 
 from labsupport.checks.kafka import QUICK_PRODUCER_START, LogRecord, Topic
-from labsupport.checks.rpc import LEARNER, RpcStage, as_pair, obey
+from labsupport.checks.rpc import LEARNER, RpcStage, obey
 from labsupport.checks.run import production_case, situation
 from labsupport.observe.child.peer import Peer
 from labsupport.observe.child.reporting import user_frames
+from labsupport.observe.child.returned import Returned, as_text, capture_items, quote
 from labsupport.observe.wiretap import ANSWER, JOINS, one_line
 from labsupport.observe.wiretap.kafka import count_records
 
@@ -51,14 +52,16 @@ def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topi
     def has_left_messages() -> bool:
         return any(buffered.values())
 
-    def send_events(events: list[list[str]]) -> list[list[str]]:
+    def send_events(events: list[list[str]]) -> Returned:
         buffered.clear()
         sys.setprofile(count_buffered)
         try:
             reported = given.send_events(options, topic, [(account, text) for account, text in events])
         finally:
             sys.setprofile(None)
-        return [[part if isinstance(part, str) else repr(part) for part in pair] for pair in reported or ()]
+        if not reported:  # The first stages accept a function without a return statement.
+            return Returned([], quote(reported))
+        return capture_items(reported, lambda pair: list(map(as_text, pair)))
 
     def hashed(account: str) -> list[int]:
         return [given.hash(account) % PARTITIONS, abs(given.hash(account)) % PARTITIONS]
@@ -66,7 +69,7 @@ def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topi
     def configure(settings: dict[str, Any]) -> None:
         options.update(settings)
 
-    def send_with_huge_event(events: list[list[str]]) -> list[list[str]]:
+    def send_with_huge_event(events: list[list[str]]) -> Returned:
         first, *others = events
         return send_events([first, [first[0], "x" * (CLIENT_LIMIT_BYTES + 1)], *others])
 
@@ -99,12 +102,6 @@ class Sending(RpcStage):
         events = [(account, one_line(text, 20)) for account, text in arguments[0]]
         huge = ", and one that is too large for the client" if function == "send_with_huge_event" else ""
         return f"send_events({len(events)} events{huge}: {', '.join(map(repr, events))})"
-
-    def describe_result(self, function: str, result: Any) -> str:
-        if function == "configure":
-            return "ready"
-        # The driver turns None into an empty list.
-        return super().describe_result(function, list(map(as_pair, result))) if result else "returns no events"
 
     def round_trip(self) -> None:
         """Wait until the broker has responded to a request, and any consumer group of the learner's code is stable."""
@@ -307,8 +304,8 @@ class Sending(RpcStage):
         return [record for record in self.topic.records() if record.value in texts]
 
     def _must_store(self, events: list[tuple[str, str]]) -> list[LogRecord]:
-        """Require that the learner's function stores all events, whatever it returns. Return their records."""
-        self.ask("send_events", events)
+        """Require that the learner's function stores all events, whichever it returns. Return their records."""
+        self._must_be_list(self.ask("send_events", events))
         records = self._records_of(events)
         if len(records) < len(events):  # With acks=0, the events can arrive after the function has returned.
             self.happens(lambda: len(self._records_of(events)) >= len(events))
@@ -361,10 +358,21 @@ class Sending(RpcStage):
                 requirement=2,
             )
 
+    def _must_be_list(self, returned: Returned) -> None:
+        self.must(
+            returned.value is not None,
+            misconception="",
+            sentence=f"`send_events` returned {returned} instead of a list of (account, text) pairs",
+            expected="a list of pairs",
+            got=returned,
+            at=" from send_events()",
+            requirement=5,
+        )
+
     def _must_match_log(
         self,
         events: list[tuple[str, str]],
-        reported: list[list[str]],
+        returned: Returned,
         required: Sequence[tuple[str, str]] = (),
         if_duplicated: str = "retries_without_idempotence",
         if_omitted: str = "",
@@ -373,19 +381,22 @@ class Sending(RpcStage):
 
         Args:
             events: The events that the function was given.
-            reported: The events that it returned as stored.
+            returned: The events that it returned as stored.
             required: The events that it must have stored and returned.
             if_duplicated: The misconception to report if the log contains a duplicate.
             if_omitted: The misconception to report if a stored event was not returned.
         """
+        self._must_be_list(returned)
+        reported = returned.value
         new_records = self._records_of(events)
         self._must_be_in_order(events, new_records, if_duplicated)
         for pair in Counter(tuple(pair) for pair in reported) - Counter(events):
             self.must(
                 pair not in events,
                 misconception="",
-                sentence=f"`send_events` returned {pair} {reported.count(list(pair))} times",
+                sentence=f"`send_events` returned the event {pair} {reported.count(list(pair))} times",
                 expected="each event once",
+                got=returned,
                 at=" from send_events()",
                 requirement=5,
             )
@@ -393,8 +404,8 @@ class Sending(RpcStage):
                 False,
                 misconception="",
                 sentence="`send_events` returned an item that is not one of the given (account, text) pairs",
-                expected=", ".join(events[0]),
-                got=", ".join(map(str, pair)),
+                expected=f"pairs such as {events[0]}",
+                got=returned,
                 at=" from send_events()",
                 requirement=5,
             )
@@ -425,7 +436,8 @@ class Sending(RpcStage):
             misconception=if_omitted,
             sentence=f"{len(unreported)} events are in the log, but `send_events` did not return them",
             expected="every stored event is returned",
-            got=f"missing: {unreported[:3]}",
+            got=returned,
+            evidence=[f"missing: {unreported[:3]}"],
             at=" from send_events()",
             requirement=5,
         )

@@ -12,6 +12,7 @@ from typing import Any
 from labsupport.checks.rabbitmq import EXPIRY_ARGUMENTS, QueueStage
 from labsupport.checks.run import situation
 from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.returned import Returned, capture_items
 from labsupport.observe.wiretap import Stop, WireEvent
 
 FULL_QUEUE = "archive"  # This queue has reached its length limit.
@@ -24,7 +25,7 @@ SKIPPED_DOWNTIME_S = 20.0  # Skipped pauses make the downtime this much longer, 
 def run_publisher(given: Any, tell: Tell, rabbit_url: str, orders: list[list[str]]) -> None:
     """In the child process, call the learner's function and report its result."""
     reported = given.publish_orders(rabbit_url, [(key, body.encode()) for key, body in orders])
-    tell("returned", sure=None if reported is None else [bytes(body).decode() for body in reported])
+    tell("returned", sure=capture_items(reported, lambda body: bytes(body).decode()))
 
 
 class Orders(QueueStage):
@@ -55,19 +56,20 @@ class Orders(QueueStage):
         self.queues.delete("orders")
         orders = self.new_orders("order", "odrer", "order")
         repeated, unroutable, other = orders
-        reported = self.reported_orders(self.start_publisher(orders, repeated))
+        returned = self.reported_orders(self.start_publisher(orders, repeated))
+        reported = returned.value
         self.must_be_queued(orders, count=3, description="3 orders (two of them are equal)")
         uses_confirms = any(event.name in ("Confirm.Select", "Tx.Select") for event in self.events)
         was_sent_back = any(event.name == "Basic.Return" for event in self.events)
         mistake = "counts_an_unroutable_order" if was_sent_back else "not_mandatory"
         sentence = f"`publish_orders` reported {unroutable} as queued, but no binding matches its routing key"
-        queued = ", ".join([repeated, other, repeated])
+        queued = [order.encode() for order in (repeated, other, repeated)]
         self.must(
             unroutable not in reported,
             misconception=mistake if uses_confirms else "no_confirms",
             sentence=sentence,
             expected=queued,
-            got=", ".join(reported),
+            got=returned,
             at=self.last_sent("publish", about=unroutable),
         )
         sentence = f"3 orders were queued (two of them are equal), but `publish_orders` returned {len(reported)}"
@@ -77,7 +79,7 @@ class Orders(QueueStage):
             misconception={"no_confirms": not uses_confirms, "asks_the_return_value": not reported},
             sentence=sentence,
             expected=queued,
-            got=", ".join(reported) or "[]",
+            got=returned,
             at=" from publish_orders()",
         )
         self.must(
@@ -115,7 +117,8 @@ class Orders(QueueStage):
         self.wire.note(f"check: removes a message from the queue {FULL_QUEUE} to make room")
         self.queues.take(FULL_QUEUE)
         held.release()
-        reported = self.reported_orders(child)
+        returned = self.reported_orders(child)
+        reported = returned.value
         stored = self.drain(FULL_QUEUE)
         if stored:
             sentence = (
@@ -123,13 +126,13 @@ class Orders(QueueStage):
             )
         else:
             sentence = f"{later} never reached the queue `{FULL_QUEUE}`, although the queue had room again"
-        expected = ", ".join([order, *(stored or [later])])
+        expected = [body.encode() for body in (order, *(stored or [later]))]
         self.must(
             sorted(reported) == sorted([order, *stored]) and stored,
             misconception="",
             sentence=sentence,
             expected=expected,
-            got=", ".join(reported),
+            got=returned,
             at=" from publish_orders()",
         )
 
@@ -190,7 +193,8 @@ class Orders(QueueStage):
                         if order == last:
                             self.within(DOWNTIME_S, lambda: child.has_ended)
                 stop.release()
-            reported = self.reported_orders(child)
+            returned = self.reported_orders(child)
+            reported = returned.value
         except ChildEnded as ended:
             lines = ended.child.failure.lines if ended.child.failure else [str(ended)]
             sent_methods = " ".join(event.name for event in self.events if event.sent)
@@ -233,7 +237,7 @@ class Orders(QueueStage):
         )
         missing = [order for order in orders if order not in reported]
         misconception = "" if any(self.publish_count(order) > 1 for order in orders) else "one_break_ends_it"
-        expected = ", ".join([*orders, first])
+        expected = [order.encode() for order in (*orders, first)]
         self.must(
             not missing,
             misconception=misconception,
@@ -242,7 +246,7 @@ class Orders(QueueStage):
                 "would have accepted every order"
             ),
             expected=expected,
-            got=", ".join(reported),
+            got=returned,
             at=" from publish_orders()",
         )
         self.must(
@@ -254,7 +258,7 @@ class Orders(QueueStage):
                 "one entry per order"
             ),
             expected=expected,
-            got=", ".join(reported),
+            got=returned,
             at=" from publish_orders()",
             requirement=3,
         )
@@ -274,27 +278,32 @@ class Orders(QueueStage):
         self.wire.show(f"check: {who} calls publish_orders with {[tuple(message) for message in messages]}")
         return self.launch(who, run_publisher, rabbit_url=self.wire.relay(self.queues.url, who), orders=messages)
 
-    def result_of(self, child: Child) -> list[str] | None:
+    def result_of(self, child: Child) -> Returned:
         """Wait until the publisher has finished and the broker has received its orders, and return its result."""
-        result = self.must_return(child, "`publish_orders`")
-        self.wire.show(f"check: publish_orders has returned {result['sure']}")
+        returned = self.must_return(child, "`publish_orders`")["sure"]
+        self.wire.show(f"check: publish_orders has returned {returned}")
+        if returned.text != "None":  # The first stage accepts a function without a return statement.
+            self.must_be_bodies(returned)
         self.settles(lambda: self.wire.is_over(self._names[child]), what="the broker to receive all published orders")
         self.round_trip()
-        return result["sure"]
+        return returned
 
-    def reported_orders(self, child: Child) -> list[str]:
+    def reported_orders(self, child: Child) -> Returned:
         """Wait for the publisher to finish, and return the orders that it reported as queued."""
-        reported = self.result_of(child)
+        returned = self.result_of(child)
+        self.must_be_bodies(returned)
+        return returned
+
+    def must_be_bodies(self, returned: Returned) -> None:
         self.must(
-            reported is not None,
+            returned.value is not None,
             misconception="",
-            sentence="`publish_orders` returned None instead of a list",
-            expected="a list",
-            got="None",
+            sentence=f"`publish_orders` returned {returned} instead of a list of the orders' bodies",
+            expected="a list of bytes objects",
+            got=returned,
             at=" from publish_orders()",
             requirement=3,
         )
-        return reported or []
 
     def must_be_queued(self, orders: dict[str, str], count: int, description: str) -> None:
         """Require that the orders went through `shop`, and that the queue `orders` holds `count` of them."""

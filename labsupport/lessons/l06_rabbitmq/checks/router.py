@@ -16,6 +16,7 @@ import pika.exceptions
 from labsupport.checks.rabbitmq import EXPIRY_ARGUMENTS, QueueStage
 from labsupport.checks.run import situation
 from labsupport.observe.child import Child, Tell
+from labsupport.observe.child.returned import quote
 from labsupport.observe.wiretap import WireEvent, format_payloads
 
 REGIONS = ("eu", "us", "asia")
@@ -42,7 +43,7 @@ def run_workers(given: Any, tell: Tell, urls: list[tuple[str, str]]) -> None:
         channel = connections[-1].channel()
         queue = given.subscribe(channel, department)
         if not _consumes(channel, queue):
-            tell("no queue", department=department, returned=repr(queue))
+            tell("no queue", department=department, returned=quote(queue))
     tell("listening")
     for connection in itertools.cycle(connections):
         connection.process_data_events(0.05)

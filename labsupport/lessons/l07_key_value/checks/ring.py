@@ -11,6 +11,7 @@ from typing import Any
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Tell
+from labsupport.observe.child.returned import Returned, capture_items
 
 REPLICAS = 5
 KEYS = [f"user-{number}" for number in range(1000)]
@@ -21,27 +22,31 @@ MAX_KEYS_PER_NODE = 300
 SIMILAR_NAMES = [f"n{number}" for number in range(1, 13)]
 LOOKUP_TIMEOUT_S = 60.0  # An answer that rebuilds the ring for every key needs several seconds.
 
-OwnersByKey = dict[str, list[str]]  # This maps each key to its owners.
+OwnersByKey = dict[str, Returned]  # This maps each key to its owners.
 
 
-def run_example(given: Any, tell: Tell, nodes: list[str]) -> tuple[list[str], str]:
-    """In the child process, look up the primary owner of "lime". Return the result as a list and as text."""
-    owners = given.Ring(nodes).owners("lime", 1)
-    return list(owners or ()), repr(owners)
+def _owners(ring: Any, key: str, count: int) -> Returned:
+    owners = capture_items(ring.owners(key, count))
+    return Returned(owners.value or [], owners.text)
+
+
+def run_example(given: Any, tell: Tell, nodes: list[str]) -> Returned:
+    """In the child process, look up the primary owner of "lime"."""
+    return _owners(given.Ring(nodes), "lime", 1)
 
 
 def run_ring(given: Any, tell: Tell, nodes: list[str]) -> tuple[OwnersByKey, OwnersByKey]:
     """In the child process, look up the owners of all keys, and then their primary owners in reverse order."""
     given.Ring(["other-ring-1", "other-ring-2"]).owners(KEYS[0], 1)  # Rings must not share state.
     ring = given.Ring(nodes)
-    owners_by_key = {key: list(ring.owners(key, REPLICAS)) for key in KEYS}
-    return owners_by_key, {key: list(ring.owners(key, 1)) for key in reversed(KEYS)}
+    owners_by_key = {key: _owners(ring, key, REPLICAS) for key in KEYS}
+    return owners_by_key, {key: _owners(ring, key, 1) for key in reversed(KEYS)}
 
 
 def run_both_orders(given: Any, tell: Tell, nodes: list[str], keys: list[str]) -> list[OwnersByKey]:
     """In the child process, look up the owners of `keys` with the nodes in the given order and in reverse order."""
     rings = [given.Ring(list(nodes)), given.Ring(nodes[::-1])]
-    return [{key: list(ring.owners(key, REPLICAS)) for key in keys} for ring in rings]
+    return [{key: _owners(ring, key, REPLICAS) for key in keys} for ring in rings]
 
 
 class RingCheck(Stage):
@@ -64,13 +69,13 @@ class RingCheck(Stage):
     def example(self) -> None:
         nodes = ["n1", "n2", "n3"]
         with self.answer.start(run_example, nodes=nodes) as child:
-            owners, shown = child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owner of lime")
+            owners = child.result(LOOKUP_TIMEOUT_S, what="your ring to return the owner of lime")
         self.must(
-            len(owners) == 1 and owners[0] in nodes,
+            len(owners.value) == 1 and owners.value[0] in nodes,
             misconception="",
-            sentence=f"owners('lime', 1) returned {shown} on a ring of n1, n2 and n3",
+            sentence=f"owners('lime', 1) returned {owners} on a ring of n1, n2 and n3",
             expected="a list with one of the nodes, such as ['n2']",
-            got=shown,
+            got=owners,
         )
 
     @situation("each key has five distinct owners", requirement=1)
@@ -80,27 +85,25 @@ class RingCheck(Stage):
         self.primary_owners = [primary_owners for _, primary_owners in lookups]
         for cluster, owners_by_key in zip(CLUSTERS, self.owners, strict=True):
             # If the ring does not wrap around, only the keys near its end have too few owners.
-            incomplete_keys = sum(len(owners) < REPLICAS for owners in owners_by_key.values())
+            incomplete_keys = sum(len(owners.value) < REPLICAS for owners in owners_by_key.values())
             for key, owners in owners_by_key.items():
-                unknown_nodes = [owner for owner in owners if owner not in cluster]
+                unknown_nodes = [owner for owner in owners.value if owner not in cluster]
                 self.must(
                     not unknown_nodes,
                     misconception="",
-                    sentence=f"the owners of {key} include {unknown_nodes[:1]}, which is not a node of this ring",
+                    sentence=f"the owners of {key} include something that is not a node of this ring",
                     expected=cluster,
                     got=owners,
                 )
                 self.must(
-                    len(owners) == REPLICAS,
+                    len(owners.value) == REPLICAS,
                     misconception={"the_ring_ends": 0 < incomplete_keys < len(KEYS) / 2},
-                    sentence=(
-                        f"your ring returned a list of length {len(owners)} when asked for {REPLICAS} owners of {key}"
-                    ),
-                    expected=REPLICAS,
+                    sentence=f"your ring returned {owners} when asked for {REPLICAS} owners of {key}",
+                    expected=f"a list of {REPLICAS} nodes",
                     got=owners,
                 )
                 self.must(
-                    len(set(owners)) == REPLICAS,
+                    len(set(owners.value)) == REPLICAS,
                     misconception="same_node_twice",
                     sentence=f"the five owners of {key} include the same node more than once",
                     expected="five distinct nodes",
@@ -112,13 +115,13 @@ class RingCheck(Stage):
         for owners_by_key, primary_by_key in zip(self.owners, self.primary_owners, strict=True):
             for key, owners in primary_by_key.items():
                 self.must(
-                    owners == owners_by_key[key][:1],
+                    owners.value == owners_by_key[key].value[:1],
                     misconception="",
                     sentence=(
-                        f"the first of five owners of {key} is {owners_by_key[key][0]}, but "
+                        f"the first of five owners of {key} is {owners_by_key[key].value[0]}, but "
                         f"owners({key!r}, 1) returned {owners}"
                     ),
-                    expected=owners_by_key[key][:1],
+                    expected=owners_by_key[key].value[:1],
                     got=owners,
                 )
 
@@ -150,14 +153,14 @@ class RingCheck(Stage):
     def node_added(self) -> None:
         new_node = "db-45"  # This name sorts between the existing names.
         after, _ = self.look_up_owners([*CLUSTERS[0], new_node])
-        moved = [key for key, (owner, *_) in self.owners[0].items() if after[key][0] != owner]
+        moved = [key for key, owners in self.owners[0].items() if after[key].value[0] != owners.value[0]]
         self.must(
             len(moved) < len(KEYS) / 2,
             misconception="most_keys_move",
             sentence=f"adding a sixth node changed the primary owner of {len(moved) / len(KEYS):.0%} of the keys",
             expected="about a sixth",
         )
-        moved_elsewhere = [key for key in moved if after[key][0] != new_node]
+        moved_elsewhere = [key for key in moved if after[key].value[0] != new_node]
         self.must(
             not moved_elsewhere,
             misconception="",
@@ -171,7 +174,7 @@ class RingCheck(Stage):
     @situation("the keys are balanced across five nodes", requirement=3)
     def balanced_load(self) -> None:
         for owners_by_key in self.owners:
-            counts = Counter(owner for owner, *_ in owners_by_key.values())
+            counts = Counter(owners.value[0] for owners in owners_by_key.values())
             largest, count = counts.most_common(1)[0]
             self.must(
                 count <= MAX_KEYS_PER_NODE,
@@ -205,4 +208,4 @@ class RingCheck(Stage):
     def facts(self) -> list[str]:
         if not self.owners:
             return []
-        return [f"the owners of {key} are {', '.join(owners)}" for key, owners in list(self.owners[0].items())[:5]]
+        return [f"the owners of {key} are {owners}" for key, owners in list(self.owners[0].items())[:5]]

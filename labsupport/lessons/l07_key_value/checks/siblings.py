@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Tell
+from labsupport.observe.child.returned import capture, capture_items
 
 Clock = dict[str, int]
 Version = tuple[Clock, str]
@@ -25,7 +26,8 @@ class Case(NamedTuple):
         function: "write" or "merge".
         arguments: The arguments of the call.
         description: The call as a verdict shows it.
-        expected: The correct result, as `_format_versions` writes it.
+        result: The correct result.
+        expected: That result as `_format_versions` writes it.
         mistakes: Maps a misconception to the wrong results that identify it, separated by "|".
     """
 
@@ -33,6 +35,7 @@ class Case(NamedTuple):
     function: str
     arguments: list[Any]
     description: str
+    result: Version | list[Version]
     expected: str
     mistakes: dict[str, str]
 
@@ -64,6 +67,7 @@ MERGES: dict[str, tuple[str, str, dict[str, str]]] = {
 RANDOM_MERGES = "100 random merges"
 DISJOINT_MERGES = "random merges without duplicates"
 EXAMPLE = "Ann and Bob write their carts"
+MALFORMED = "each version must be a pair of a clock and a value"
 RANDOM_WRITES = "100 random writes"
 
 
@@ -103,9 +107,12 @@ def run_versions(given: Any, tell: Tell, function: str, calls: list[Any]) -> lis
         originals = call[:1] if function == "write" else call
         copies = [[(dict(clock), value) for clock, value in versions] for versions in originals]
         clocks = [clock for versions in copies for clock, _ in versions]  # The lists themselves may change.
-        returned = [given.write(*copies, *call[1:])] if function == "write" else given.merge(*copies)
+        if function == "write":
+            returned = capture(given.write(*copies, *call[1:]), lambda version: [version])
+        else:
+            returned = capture_items(given.merge(*copies))
         modified_input = clocks != [clock for versions in originals for clock, _ in versions]
-        results.append([modified_input, list(returned)])
+        results.append([modified_input, returned])
     return results
 
 
@@ -114,16 +121,16 @@ def _compares(function: str, title: str, requirement: int) -> Callable[..., None
 
     @situation(title, requirement=requirement)
     def compare(self: SiblingsCheck) -> None:
-        for case, (_, versions) in self.results_of(function):
+        for case, (_, returned) in self.results_of(function):
             if case.title == title:
-                got = _format_versions(versions)
+                got = _format_versions(returned.value)
                 self.must(
                     got == case.expected,
                     misconception={name: got in results.split("|") for name, results in case.mistakes.items()},
-                    sentence=f"your function returned {got} instead of {case.expected}",
-                    expected=case.expected,
-                    got=got,
-                    evidence=[case.description],
+                    sentence=f"your function returned {returned} instead of {case.result}",
+                    expected=case.result,
+                    got=returned,
+                    evidence=[case.description, MALFORMED] if got == MALFORMED else [case.description],
                     requirement=_broken_requirement(case, got),
                 )
 
@@ -213,7 +220,8 @@ def _write_case(
         title=title,
         function="write",
         arguments=[seen, writer, value],
-        description=f"`write` was called with seen = {_format_versions(seen)} and writer = {writer}",
+        description=f"the call was write({seen}, {writer!r}, {value!r})",
+        result=new_version(seen, writer, value),
         expected=_format_versions([new_version(seen, writer, value)]),
         mistakes=mistakes,
     )
@@ -224,7 +232,8 @@ def _merge_case(title: str, mine: list[Version], theirs: list[Version], mistakes
         title=title,
         function="merge",
         arguments=[mine, theirs],
-        description=f"`merge` was called with mine = {_format_versions(mine)} and theirs = {_format_versions(theirs)}",
+        description=f"the call was merge({mine}, {theirs})",
+        result=newest([*mine, *theirs]),
         expected=_format_versions(newest([*mine, *theirs])),
         mistakes=mistakes,
     )
@@ -259,10 +268,10 @@ def _parse_versions(text: str) -> list[Version]:
     return versions
 
 
-def _format_versions(versions: Sequence[Any]) -> str:
+def _format_versions(versions: Sequence[Any] | None) -> str:
     """Format versions in sorted order, so that equal sets of versions give equal strings."""
-    if not all(map(_is_version, versions)):
-        return f"{versions} (each version must be a pair of a clock and a value)"
+    if versions is None or not all(map(_is_version, versions)):
+        return MALFORMED
     return " ".join(sorted(f"{_format_clock(clock)}:{value}" for clock, value in versions)) or "nothing"
 
 

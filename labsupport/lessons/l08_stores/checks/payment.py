@@ -21,6 +21,7 @@ from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.observe.child import Child, Tell
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.child.returned import Returned, capture
 from labsupport.observe.wiretap import WireEvent
 from labsupport.services import DynamoDB
 
@@ -57,11 +58,11 @@ def run_moves(
         if error := next(errors, None):
             raise error(endpoint_url=options["endpoint_url"])
 
-    def move(arguments: Move) -> bool:
+    def move(arguments: Move) -> Returned:
         for _ in range(attempts - 1):
             with contextlib.suppress(Exception):
-                return bool(given.move(client, *arguments))
-        return bool(given.move(client, *arguments))
+                return capture(given.move(client, *arguments), bool)
+        return capture(given.move(client, *arguments), bool)
 
     client.meta.events.register("before-send", fail_during_outage)
     results = [move(arguments) for arguments in moves]
@@ -181,14 +182,15 @@ class TransferCheck(Stage):
                 expected[target] += amount
             child = self.start_moves(batch, attempts=1, later_s=MUCH_LATER_S * is_retry)
             results = self.must_return(child, "`move`")["results"]
-            declined = [move[0] for move, result in zip(batch, results, strict=True) if not result]
+            declined = [move[0] for move, result in zip(batch, results, strict=True) if not result.value]
+            refusal = next((result for result in results if not result.value), None)
             self.must(
                 not declined,
                 misconception="",
-                sentence=f"after {after}, `move` had returned False for {', '.join(declined[:3])}",
+                sentence=f"after {after}, `move` had returned {refusal} for {''.join(declined[:1])}",
                 expected=True,
-                got=False,
-                at="returns False from move()",
+                got=refusal,
+                at=f"returns {refusal} from move()",
                 requirement=2 if is_retry else 3,
             )
             self.must(
@@ -284,13 +286,16 @@ class TransferCheck(Stage):
 
     def must_not_decline(self, child: Child, requirement: int) -> None:
         """Wait for a transfer that runs while another is delayed, and require it to succeed."""
+        returned = self.must_return(child, "`move`")["moved"]
         self.must(
-            self.must_return(child, "`move`")["moved"],
+            returned.value,
             misconception="",
-            sentence="`move` returned False for a covered or completed transfer while another call was in progress",
+            sentence=(
+                f"`move` returned {returned} for a covered or completed transfer while another call was in progress"
+            ),
             expected=True,
-            got=False,
-            at="returns False from move()",
+            got=returned,
+            at=f"returns {returned} from move()",
             requirement=requirement,
         )
 
@@ -322,7 +327,7 @@ class TransferCheck(Stage):
             other = self.start_transfer(other_transfer, amount)
             if should_both_succeed:
                 self.must_not_decline(other, requirement=3 if id_suffix else 2)
-            elif not self.must_return(other, "`move`")["moved"]:
+            elif not self.must_return(other, "`move`")["moved"].value:
                 # The second transfer was declined, so the first one must have taken the money already.
                 moved = 30
                 should_succeed = True
@@ -355,11 +360,12 @@ class TransferCheck(Stage):
             should_succeed: The result that `move` must return.
             if_declined: The requirement that a wrong False breaks. By default, that depends on whether money moved.
         """
-        succeeded = self.must_return(child, "`move`")["moved"]
-        self.wire.show(f"check: move has returned {succeeded} to {self._names[child]}")
+        returned = self.must_return(child, "`move`")["moved"]
+        succeeded = returned.value
+        self.wire.show(f"check: move has returned {returned} to {self._names[child]}")
         expected = self.initial | {"ann": self.initial["ann"] - moved, "bob": self.initial["bob"] + moved}
         balances = self.balances()
-        summary = f"after {after}, `move` returned {succeeded}"
+        summary = f"after {after}, `move` returned {returned}"
         if succeeded != should_succeed:
             summary += f" instead of {should_succeed}"
         wrongly_declined = should_succeed and not succeeded
@@ -379,7 +385,7 @@ class TransferCheck(Stage):
             misconception={"takes_its_own_move_for_another": wrongly_declined and misconception},
             sentence=summary,
             expected=should_succeed,
-            got=succeeded,
+            got=returned,
             at=child,
             requirement=(if_declined or 2) if wrongly_declined else 3,
         )

@@ -22,6 +22,7 @@ from labsupport.checks.warm_servers import keep_schema
 from labsupport.observe.child import Child, Tell, own_work
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.child.returned import Returned, capture
 from labsupport.observe.wiretap import WireEvent
 from labsupport.services.cassandra import WITHOUT_METADATA, Cassandra, connect
 
@@ -88,7 +89,9 @@ def run_booking(given: Any, tell: Tell, check: Peer, url: str, seat: str, times:
     check.offer({"time_out": time_out})
     if skips_sleeps:
         CLOCK.skip_sleeps()
-    tell("returned", ours=all([given.book(session, seat, "ann") for _ in range(times)]))
+    results = [capture(given.book(session, seat, "ann"), bool) for _ in range(times)]
+    refusals = [result for result in results if not result.value]
+    tell("returned", ours=(refusals or results)[-1])
 
 
 def take_bookings(given: Any, tell: Tell, check: Peer, url: str) -> None:
@@ -118,10 +121,10 @@ def take_bookings(given: Any, tell: Tell, check: Peer, url: str) -> None:
             raise errors[error]()
         return result
 
-    def book(seat: str, person: str) -> bool:
+    def book(seat: str, person: str) -> Returned:
         nonlocal initial_offset_s
         initial_offset_s = CLOCK.offset_s
-        return bool(given.book(session, seat, person))
+        return capture(given.book(session, seat, person), bool)
 
     session.execute = functools.partial(send, session.execute)
     session.prepare = functools.partial(send, session.prepare)
@@ -164,7 +167,7 @@ def timeout_response(attempts: Iterator[int], request: WireEvent) -> bytes:
     return struct.pack(">BB2sBi", RESPONSE_VERSION, 0, stream_id, ERROR_OPCODE, len(error)) + error
 
 
-def _describe_violation(person: str, owner: str, returned: bool, earlier_owner: str) -> str:
+def _describe_violation(person: str, owner: str, returned: Returned, earlier_owner: str) -> str:
     """Describe how a call of `book` for `person` contradicts the seat's final owner."""
     if earlier_owner and owner != earlier_owner:
         return f"`book` {'removed' if owner == 'nobody' else 'overwrote'} {earlier_owner}'s booking"
@@ -200,7 +203,7 @@ class BookingCheck(Stage):
         returned = self.must_return(self.start_booking(seat="12A"), "`book`")["ours"]
         owner = self.owner()
         self.must(
-            returned and owner == "ann",
+            returned.value and owner == "ann",
             misconception="",
             sentence=f"after ann requested the free seat 12A, {_describe_violation('ann', owner, returned, '')}",
             expected="owner: ann; result: True",
@@ -380,7 +383,7 @@ class BookingCheck(Stage):
     def must_agree(
         self,
         person: str,
-        returned: bool,
+        returned: Returned,
         earlier_owner: str,
         *,
         after: str,
@@ -407,7 +410,7 @@ class BookingCheck(Stage):
             requirement=1,
         )
         self.must(
-            owner == rightful_owner and returned == (owner == person),
+            owner == rightful_owner and returned.value == (owner == person),
             misconception={misconception: owner == person},
             sentence=f"after {after}, {_describe_violation(person, owner, returned, earlier_owner)}",
             expected=f"owner: {rightful_owner}; result: {rightful_owner == person}",

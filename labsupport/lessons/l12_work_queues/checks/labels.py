@@ -15,6 +15,7 @@ from typing import Any
 from labsupport.checks.run import Misconception, situation
 from labsupport.checks.stage import Stage, starts_lane
 from labsupport.observe.child import Child, Tell
+from labsupport.observe.child.returned import Returned, capture_items
 from labsupport.observe.record.calls import shown_as
 from labsupport.services import Gearman
 
@@ -78,7 +79,7 @@ def run_worker(given: Any, tell: Tell, hosts: list[str]) -> None:
 
 def run_client(given: Any, tell: Tell, hosts: list[str], texts: list[str]) -> None:
     """Call the learner's `send_labels` once in the child process."""
-    tell("returned", given_up=list(given.send_labels(hosts, texts)))
+    tell("returned", given_up=capture_items(given.send_labels(hosts, texts)))
 
 
 class SingleAttemptGearman(Gearman):
@@ -143,7 +144,7 @@ class Labels(Stage):
         self.wait_until_queued(client)
         self.wait_for_reaction(client)
         returned = self.within(delay_s, lambda: client.returned)
-        reported_failure = returned and returned[0]["given_up"]
+        reported_failure = returned and returned[0]["given_up"].value
         self.must(
             not returned,
             misconception={"takes_accepted_for_done": not reported_failure},
@@ -178,7 +179,7 @@ class Labels(Stage):
             got="it exited",
             at=("worker", " exits "),
         )
-        self.must_finish_correctly(client, "expects_a_retry" if given_up else "takes_failed_for_done")
+        self.must_finish_correctly(client, "expects_a_retry" if given_up.value else "takes_failed_for_done")
 
     @situation("two labels always fail, one fails twice and one succeeds", requirement=4)
     def labels_fail_repeatedly(self) -> None:
@@ -286,7 +287,7 @@ class Labels(Stage):
         """Return how often label() was called with this text, or with any text if none is given."""
         return sum(text in ("", event["text"]) for worker in self.workers for event in worker.heard("try"))
 
-    def result_of(self, client: Child) -> list[str]:
+    def result_of(self, client: Child) -> Returned:
         """Return the result of send_labels, restarting workers as needed in the meantime."""
         while not (returned := client.returned):  # The timeout restarts with every attempt.
             text = max(self.sent, key=self.attempts)
@@ -305,7 +306,17 @@ class Labels(Stage):
                 by=client,
                 requirement=3,
             )
-        return returned[-1]["given_up"]
+        given_up = returned[-1]["given_up"]
+        self.must(
+            given_up.value is not None,
+            misconception="",
+            sentence=f"send_labels returned {given_up} instead of a list of texts",
+            expected="a list of the texts that failed three times",
+            got=given_up,
+            at=" from send_labels()",
+            requirement=6,
+        )
+        return given_up
 
     def _has_progressed(self, client: Child, seen: int) -> object:
         self.supervise()
@@ -345,7 +356,7 @@ class Labels(Stage):
                 at=f": label({text!r})" if attempts else client,
                 requirement=too_few if attempts < expected else exceeded,
             )
-        same = sorted(given_up, key=str) == sorted(wanted)  # The list may contain values that are not strings.
+        same = sorted(given_up.value, key=str) == sorted(wanted)  # The list may contain values that are not strings.
         self.must(
             same,
             misconception="",

@@ -23,6 +23,7 @@ from labsupport.observe.child import ChildEnded, Tell, own_work, reports
 from labsupport.observe.child.failures import display_name
 from labsupport.observe.child.recording import relay
 from labsupport.observe.child.reporting import learner_frames, user_frames
+from labsupport.observe.child.returned import quote
 from labsupport.observe.wiretap.events import Caption, WireEvent
 from labsupport.processes import orphans
 from labsupport.services.spark import LOGGING, SESSION, Spark, java_settings, launch_driver, variables
@@ -68,9 +69,10 @@ class IndexResult:
     """The outcome of calling the learner's function on one dataset.
 
     Attributes:
-        type_name: The name of the returned object's class.
+        text: The returned object as a card quotes it or, if that is an RDD, its contents.
         has_run: Whether the function ran a Spark job itself.
         entries: The contents of the returned RDD, or None if it is not an RDD.
+        entry_texts: Each of those entries as a card quotes it.
         input_tasks: The number of tasks that read the input.
         shuffle_bytes: The shuffle data that all tasks read together.
         max_task_bytes: The most shuffle data that a single task read.
@@ -78,9 +80,10 @@ class IndexResult:
         actions: That size by action, under Spark's name for it, such as "collect at index.py:12".
     """
 
-    type_name: str
+    text: str
     has_run: bool
     entries: Any
+    entry_texts: list[str]
     input_tasks: int = 0
     shuffle_bytes: int = 0
     max_task_bytes: int = 0
@@ -138,8 +141,12 @@ def build_indexes(given: Any, tell: Tell, context: SparkContext, cases: list[lis
         context.setJobGroup(str(number), "")
         index = given.index(context.parallelize([tuple(line) for line in lines], PARTS[number]), TOP_K[number])
         has_run = bool(context.statusTracker().getJobIdsForGroup(str(number)))
-        entries = json.loads(json.dumps(index.collect(), default=repr)) if isinstance(index, RDD) else None
-        results.append(IndexResult(type(index).__name__, has_run, entries))
+        if isinstance(index, RDD):
+            collected = index.collect()
+            entries = json.loads(json.dumps(collected, default=quote))
+            results.append(IndexResult(quote(collected), has_run, entries, list(map(quote, collected))))
+        else:
+            results.append(IndexResult(quote(index), has_run, entries=None, entry_texts=[]))
         if number == EXAMPLE:
             tell("example", result=vars(results[EXAMPLE]))
     context.stop()
@@ -265,7 +272,7 @@ class Indexes(Stage):
         self.must(
             result.entries is not None,
             misconception="",
-            sentence=f"index() returned a {result.type_name} instead of an RDD",
+            sentence=f"index() returned {result.text} instead of an RDD",
             expected="an RDD",
             at=" from index()",
         )
@@ -283,7 +290,7 @@ class Indexes(Stage):
             misconception="",
             sentence="the example's index does not have exactly one pair (word, list of pages) for each word",
             expected="two pairs, such as ('a', ['p1']) and ('rose', ['p2'])",
-            got=[tuple(entry) if isinstance(entry, list) else entry for entry in result.entries],
+            got=result.text,
             at=" from index()",
         )
 
@@ -356,7 +363,8 @@ class Indexes(Stage):
                 counts[page] += text.split().count(word)
             ranked = sorted((-count, page) for page, count in counts.items() if count)
             wanted = [page for _, page in ranked[: TOP_K[number]]]
-            got = [entry[1:] for entry in entries if isinstance(entry, list) and entry[:1] == [word]]
+            places = [place for place, entry in enumerate(entries) if isinstance(entry, list) and entry[:1] == [word]]
+            got = [entries[place][1:] for place in places]
             evidence = [f"occurrences of {word!r} on {page}: {-count}" for count, page in ranked[: TOP_K[number] + 2]]
             lacks_best_page = wanted[0] not in str(got)
             self.must(
@@ -364,7 +372,7 @@ class Indexes(Stage):
                 misconception={misconception: lacks_best_page},
                 sentence=f"the index entry for {word!r} is wrong",
                 expected=(word, wanted),
-                got=[(word, *each) for each in got],
+                got=", ".join(result.entry_texts[place] for place in places[:3]) or "no entry",
                 evidence=evidence,
                 at=" from index()",
                 requirement=2 if len(got) == 1 else 1,

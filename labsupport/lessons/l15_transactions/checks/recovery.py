@@ -27,6 +27,7 @@ from labsupport.checks.lanes import can_use_lanes
 from labsupport.checks.run import Cited, situation
 from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.observe.child import Child, ChildEnded, Tell
+from labsupport.observe.child.returned import as_text, capture
 from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.postgres import PostgreSQL
@@ -40,9 +41,11 @@ COLON_PREFIX = "shop:Workshop:order"  # This txid exposes a key that is cut at a
 
 def run_recovery(given: Any, tell: Tell, log_url: str, participants: dict[str, str]) -> None:
     """In the child process, call the learner's function and report its result."""
-    result = given.recover(log_url, participants)
-    is_collection = isinstance(result, (list, tuple, set))
-    tell("returned", unreachable=sorted(map(str, result)) if is_collection else repr(result))
+    tell("returned", unreachable=capture(given.recover(log_url, participants), _sorted_names))
+
+
+def _sorted_names(result: object) -> list[str] | None:
+    return sorted(map(as_text, result)) if isinstance(result, list | tuple | set) else None
 
 
 def _speed_up_logins(connection: psycopg.Connection[Any]) -> None:
@@ -418,7 +421,7 @@ class RecoveryCheck(Stage):
             )
         self.end(child)
         self.must(
-            result == unreachable,
+            result.value == unreachable,
             misconception={"inside_transaction_block": self.has_received("cannot run inside a transaction block")},
             sentence="`recover` did not return the list of the participants that were unreachable",
             expected=unreachable,

@@ -9,6 +9,7 @@ from typing import Any
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child.returned import quote
 
 DELAY_S = 0.1
 LONG_TIMEOUT_S = 20.0
@@ -18,7 +19,7 @@ Callback = Callable[[Exception | None, object], object]
 
 def outcome_of(given: Any, start: Callable[[Callback], object], timeout_s: float = LONG_TIMEOUT_S) -> str:
     try:
-        return f"returns {given.wait_for_result(start, timeout_s)!r}"
+        return f"returns {quote(given.wait_for_result(start, timeout_s))}"
     except (OSError, queue.Empty) as error:
         return f"raises {type(error).__name__}"
 

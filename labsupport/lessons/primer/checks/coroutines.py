@@ -8,6 +8,7 @@ from typing import Any
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child.returned import quote
 
 POLL_INTERVAL_S = 0.005
 MAX_POLLS = 100  # Each poll gives every task a turn, however busy the machine is.
@@ -38,7 +39,7 @@ async def run_job(given: Any, tell: Any, ending: str, value: int) -> tuple[list[
 
     async def call() -> str:
         try:
-            return f"returns {await given.with_heartbeats(job, send_heartbeats)!r}"
+            return f"returns {quote(await given.with_heartbeats(job, send_heartbeats))}"
         except OSError:
             return FAILS
         except asyncio.CancelledError:

@@ -7,6 +7,7 @@ from typing import Any
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child.returned import quote
 
 END = "on_end()"
 ERROR = "the consumer catches OSError"
@@ -28,7 +29,7 @@ def consume(given: Any, tell: Any, fails: bool = False, closes: bool = False) ->
     stream = given.watched(items(), lambda: events.append(END))
     try:
         for item in stream or ():
-            events.append(f"the consumer receives {item!r}")
+            events.append(f"the consumer receives {quote(item)}")
             if closes:
                 stream.close()
     except OSError:

@@ -10,6 +10,7 @@ from labsupport.checks.run import situation
 from labsupport.lessons.tour.checks.store import StoreStage, connect
 from labsupport.observe.child import Child
 from labsupport.observe.child.clock import CLOCK
+from labsupport.observe.child.returned import quote
 
 LEASE_MS = 3000
 REMAINING_MS = 2600  # An existing lease has this long left when the candidate campaigns.
@@ -51,7 +52,7 @@ def campaign_once(
         direct.set("leader", leader, px=REMAINING_MS)
     result = given.campaign(store, candidate)
     holder, remaining_ms = direct.pipeline().get("leader").pttl("leader").execute()
-    return Round(bool(result), repr(result), holder, remaining_ms, (time.monotonic() - began) * 1000)
+    return Round(bool(result), quote(result), holder, remaining_ms, (time.monotonic() - began) * 1000)
 
 
 class Campaigning(StoreStage):

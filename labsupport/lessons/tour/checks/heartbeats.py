@@ -6,20 +6,21 @@ from typing import Any
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
+from labsupport.observe.child.returned import Returned, as_text, capture
 
 
-def call(given: Any, tell: Any, heartbeats: dict[str, float], now: float, timeout: float) -> tuple[object, str]:
-    """Return the sorted names, or the text of any other result, and a remark."""
+def call(given: Any, tell: Any, heartbeats: dict[str, float], now: float, timeout: float) -> tuple[Returned, str]:
+    """Return the result, which is compared as sorted names, and a remark."""
     argument = dict(heartbeats)
     result = given.live_workers(argument, now, timeout)
     if not isinstance(result, list | set | tuple):
-        return repr(result), ""
+        return capture(result, lambda _: None), ""
     remark = ""
     if argument != heartbeats:
         remark = "It also changes the dictionary `heartbeats`, which its caller may still need."
     elif not isinstance(result, list):
         remark = f"It returns a {type(result).__name__}, though, where its caller expects a list."
-    return sorted(map(str, result)), remark
+    return capture(result, lambda names: sorted(map(as_text, names))), remark
 
 
 class Detecting(Stage):
@@ -65,8 +66,8 @@ class Detecting(Stage):
         result, remark = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
         self.run.remark = self.run.remark or remark
         self.must(
-            result == alive,
-            misconception={"returns_the_silent": result == if_reversed},
+            result.value == alive,
+            misconception={"returns_the_silent": if_reversed and result.value == if_reversed},
             sentence=f"live_workers({heartbeats}, now={now}, timeout={timeout}) returned {result}",
             expected=str(alive),
             got=str(result),

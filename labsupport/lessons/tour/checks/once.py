@@ -21,6 +21,7 @@ from labsupport.checks.stage import SERVERS_S
 from labsupport.lessons.tour.cards import items_of
 from labsupport.lessons.tour.checks.store import StoreStage, connect
 from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.child.returned import quote
 
 CARD = "Hello, Ada"
 OTHER_CARD = "Hello, Grace"
@@ -41,7 +42,7 @@ def save(given: Any, tell: Any, url: str, orders: dict[str, str]) -> None:
 
 
 def count(given: Any, tell: Any, url: str) -> str:
-    return repr(given.count_cards(connect(url)))
+    return quote(given.count_cards(connect(url)))
 
 
 def in_words(contents: list[str]) -> str:

@@ -13,6 +13,7 @@ from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.lessons.tour.cards import items_of
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.checks.store import connect
+from labsupport.observe.child.returned import quote
 from labsupport.services import Redis
 
 UNREACHABLE = "redis.ConnectionError"
@@ -49,7 +50,7 @@ def first_wrong_read(
     for key, value in cards.items():
         try:
             if (result := given.get(stores, key)) != value:
-                return key, repr(result), False
+                return key, quote(result), False
         except redis.ConnectionError as error:
             return key, UNREACHABLE, is_first_failure(error)
     return None
@@ -59,7 +60,7 @@ def read_around_put(given: Any, tell: Any, urls: list[str], key: str, value: str
     stores = [connect(url) for url in urls]
     given.get(stores, key)
     given.put(stores, key, value)
-    return repr(given.get(stores, key))
+    return quote(given.get(stores, key))
 
 
 class Replicating(Stage):

@@ -20,6 +20,7 @@ from labsupport.checks.stage import Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.lessons.tour.stubs import generated
 from labsupport.observe.child.clock import CLOCK
+from labsupport.observe.child.returned import quote
 
 MAX_CALLS = 3
 MAX_TIMEOUT_S = 1.0
@@ -108,7 +109,7 @@ def greet_all(given: Any, tell: Any, customers: list[str], faults: list[str]) ->
             return Greeting(f"{type(error).__name__}: {error}", True, False, log.calls)
         if isinstance(result, grpc.RpcError):
             return Greeting("the error as a value", False, False, log.calls)
-        outcome = "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else repr(result)
+        outcome = "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else quote(result)
         return Greeting(outcome, False, False, log.calls)
 
     with channel_to_greeter(messages, services) as channel:

@@ -14,6 +14,7 @@ from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
+from labsupport.observe.child.returned import quote
 from labsupport.services import Nats
 
 CITIES = ("accra", "cairo", "delhi", "hanoi", "oslo", "quito", "seoul")
@@ -43,7 +44,7 @@ async def subscribe(given: Any, tell: Any, url: str) -> None:
         return subscription
 
     def show(city: object, name: object) -> None:
-        tell("shown", call=f"show({city!r}, {name!r})")
+        tell("shown", call=f"show({quote(city)}, {quote(name)})")
 
     nc.subscribe = confirmed_subscribe  # type: ignore[method-assign]
     CLOCK.share_with("asyncio.base_events")

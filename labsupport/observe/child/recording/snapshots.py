@@ -53,7 +53,10 @@ def inline(tree: Any) -> str:
         if key != TYPE:
             label = f"{key[1:]}=" if key[0] == "." else f"{key[1:-1]}: " if "dict" in kind.lower() else ""
             parts.append(label + inline(part))
-    opening, closing = {"list": ("[", "]"), "tuple": ("(", ")"), "dict": ("{", "}")}.get(kind, (f"{kind}(", ")"))
+    brackets = {"list": ("[", "]"), "tuple": ("(", ",)" if len(parts) == 1 else ")"), "dict": ("{", "}")}
+    if parts:
+        brackets["set"] = ("{", "}")
+    opening, closing = brackets.get(kind, (f"{kind}(", ")"))
     return cut(f"{opening}{', '.join(parts)}{closing}", MAX_INLINE_LENGTH)
 
 
