@@ -56,6 +56,15 @@ def test_a_card_names_the_error_that_the_wrong_except_clause_missed(verdict_on):
     assert "an RpcError with the status DEADLINE_EXCEEDED, which escaped" in VerdictCard(verdict).text()
 
 
+def test_a_card_does_not_show_a_key_of_another_type_as_an_empty_list(verdict_on):
+    assert "a Redis set under the key" in verdict_on("T.6", {"store.rpush": "store.sadd"}).got
+
+
+def test_a_card_does_not_say_that_an_empty_put_has_stored_the_key(verdict_on):
+    card = VerdictCard(verdict_on("T.4", {"stores[index].set(key, value)": "pass"})).text()
+    assert "had called put with that key" in card and "like those above" not in card, card
+
+
 def test_a_subscriber_that_crashes_on_its_first_message_passes_no_case(verdict_on):
     verdict = verdict_on("T.3", {"show(city": "await show(city"})
     assert verdict.failed_case == "a card is printed in Paris", VerdictCard(verdict).text()

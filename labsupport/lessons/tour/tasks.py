@@ -20,8 +20,8 @@ HEARTBEATS = Exercise(
     },
     passage="When a node fails",
     hints=(
-        "It is now 100, and the timeout is 5. One worker's last heartbeat was at 97, and another's at 90. Which "
-        "is alive, and how did you decide?",
+        "Suppose that it is now 100, and the timeout is 5. One worker's last heartbeat was at 97, and another's at 90. "
+        "Which is alive, and how did you decide?",
         "Look at how `silence` turns the time of a heartbeat into its age. The timeout limits that age.",
         "Loop over the dictionary's items. Collect each name for which `now` minus its time does not exceed `timeout`.",
     ),
@@ -121,7 +121,8 @@ REPLICAS = Exercise(
     },
     passage="Replication",
     hints=(
-        "The server that `shard_of` chooses for a key is down. Where else is the value, and how would `get` know that?",
+        "Suppose that the server which `shard_of` chooses for a key is down. Where else could the value be, and how "
+        "would `get` know that?",
         "`put` and `get` must share a rule for a key's second server, such as the next one in the list. The last "
         "server needs a next one too.",
         "Write to the key's shard and to the next one, wrapping around with `%`. Read from the first inside "
@@ -157,8 +158,8 @@ CAMPAIGN = Exercise(
     },
     passage="Strategies",
     hints=(
-        "Ann and Bob campaign at the same moment. What does each find in Redis? What does the winner find at its "
-        "next campaign?",
+        "Suppose that Ann and Bob campaign at the same moment. What does each find in Redis? What does the winner find "
+        "at its next campaign?",
         "Look at the command with which Ann beat Bob. It fails whenever the key exists, even if the lease is "
         "your own, so you also need the key's value.",
         "Try to set the key with `nx` and `ex`. Then read it. If it holds your name, renew it with `expire`, and "

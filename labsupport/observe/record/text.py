@@ -33,6 +33,8 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
         if event.text == ABORT and event.place:
             return "abort" not in event.place.code
         if event.kind is EventKind.FOLD:
+            if event.hidden and all(" returns None from " in sentence for sentence in event.hidden):
+                return False  # It would refer to lines that are not shown.
             return not event.is_routine or event in first_routine.values()
         return event.kind is not EventKind.LINE
 

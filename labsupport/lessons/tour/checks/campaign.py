@@ -135,10 +135,11 @@ class Campaigning(StoreStage):
     def require_fresh_lease(self, name: str, leader: str) -> None:
         with self.excusing_stalls(HARMLESS_STALL_S, self.store.ping):
             after = self.round_of(self.campaign(name, leader))
+            state = "does not exist" if after.leader is None else f"holds {after.leader!r} instead of {name!r}"
             self.must(
                 after.leader == name,
                 misconception="",
-                sentence=f"after {name}'s campaign, the key 'leader' holds {after.leader!r} instead of {name!r}",
+                sentence=f"after {name}'s campaign, the key 'leader' {state}",
             )
             self.must(
                 after.has_won,

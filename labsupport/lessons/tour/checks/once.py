@@ -76,7 +76,7 @@ class Counting(StoreStage):
     def one_order(self) -> None:
         self.save("worker 1", FIRST).result()
         self.usual_copies = self.copies(CARD)
-        self.require_orders(FIRST, "a worker saved order-1")
+        self.require_orders(FIRST, "a worker called save_card for order-1")
 
     @situation("several customers named Ada place an order", requirement=1)
     def different_orders(self) -> None:
@@ -88,7 +88,7 @@ class Counting(StoreStage):
             if self.shares_texts:
                 self.undisturbed = [(one, self.save_afresh(one)) for one in (FIRST, FIRST | SECOND, SECOND | FIRST)]
             self.save_afresh(orders)
-        self.require_orders(orders, f"{len(orders)} different orders were saved, each with the text {CARD!r}")
+        self.require_orders(orders, f"save_card got {len(orders)} different orders, each with the text {CARD!r}")
 
     @situation("there are no orders yet", requirement=1)
     def no_orders(self) -> None:

@@ -80,7 +80,7 @@ class Replicating(Stage):
     @situation("all servers are up", requirement=1)
     def healthy(self) -> None:
         self.put({name: f"Hello, {name}" for name in CUSTOMERS})
-        self.require_cards(" after another process had stored that key")
+        self.require_cards(" after another process had called put with that key")
 
     @situation("a client reads a card, replaces it, and reads it again", requirement=1)
     def read_again(self) -> None:
@@ -164,7 +164,7 @@ class Replicating(Stage):
             self.story(key)
             verb = "raised" if outcome == UNREACHABLE else "returned"
             value = self.cards[key]
-            history = {"": "after put had stored an empty string, ", None: "for a key that was never stored, "}
+            history = {"": "after a put of an empty string, ", None: "for a key that was never stored, "}
             self.must(
                 False,
                 misconception={"no_fallback": is_down and gave_up and value is not None},

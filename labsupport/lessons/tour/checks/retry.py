@@ -26,6 +26,7 @@ MAX_CALLS = 3
 MAX_TIMEOUT_S = 1.0
 SHORTENED_TIMEOUT_S = 0.02  # A call that will get no reply waits this long, and the answer's clock skips the rest.
 NO_REPLY = "DEADLINE_EXCEEDED"
+NOT_A_REQUEST = "INTERNAL"  # The client could not serialize its argument.
 REFUSED = "UNAVAILABLE"  # An answer may treat any status but these two as permanent.
 
 
@@ -100,13 +101,11 @@ def greet_all(given: Any, tell: Any, customers: list[str], faults: list[str]) ->
             result = given.greet(stub, messages.HelloRequest(name=customer))
         except Exception as error:
             statuses = [status for _, status in log.calls]
-            if "INTERNAL" in statuses:
-                raise TypeError("SayHello needs a HelloRequest, such as your function's `request`") from error
             if isinstance(error, grpc.Call):
                 return Greeting(f"an RpcError with the status {error.code().name}", True, error is log.last, log.calls)
             if "OK" in statuses or len(statuses) < MAX_CALLS or isinstance(error, NotImplementedError):
                 raise
-            return Greeting(f"{type(error).__name__}: {error}", True, False, log.calls)
+            return Greeting(f"{type(error).__name__}: {error}".removesuffix(": "), True, False, log.calls)
         if isinstance(result, grpc.RpcError):
             return Greeting("the error as a value", False, False, log.calls)
         outcome = "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else quote(result)
@@ -149,7 +148,13 @@ class Retrying(Stage):
         self.run.scene.expects_exceptions = True  # The line whose call we have made fail is not the mistake.
         outcome = ending.outcome
         self.calls = ending.calls
-        self.must(self.calls, misconception="", sentence="your function did not call SayHello", requirement=1)
+        self.must(self.calls, misconception="", sentence="your function sent no request to the server", requirement=1)
+        self.must(
+            all(status != NOT_A_REQUEST for _, status in self.calls),
+            misconception="",
+            sentence="your function passed SayHello something that is not a HelloRequest; pass it `request`",
+            requirement=1,
+        )
         for timeout_s, _ in self.calls:
             self.must(
                 timeout_s is not None and timeout_s <= MAX_TIMEOUT_S,
@@ -211,6 +216,6 @@ class Retrying(Stage):
 
     def facts(self) -> list[str]:
         return [
-            f"call {number}, with timeout={timeout_s}: {status}"
+            f"summary of call {number}, with timeout={timeout_s}: {status}"
             for number, (timeout_s, status) in enumerate(self.calls, 1)
         ]

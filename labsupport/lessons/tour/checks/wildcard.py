@@ -15,6 +15,7 @@ from labsupport.lessons.tour.checks import CUSTOMERS
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.child.clock import CLOCK, MUCH_LATER_S
 from labsupport.observe.child.returned import quote
+from labsupport.observe.record.calls import shown_as
 from labsupport.services import Nats
 
 CITIES = ("accra", "cairo", "delhi", "hanoi", "oslo", "quito", "seoul")
@@ -44,7 +45,8 @@ async def subscribe(given: Any, tell: Any, url: str) -> None:
         return subscription
 
     def show(city: object, name: object) -> None:
-        tell("shown", call=f"show({quote(city)}, {quote(name)})")
+        call = f"show({quote(city)}, {quote(name)})"
+        tell("shown", call=call, **shown_as(call))
 
     nc.subscribe = confirmed_subscribe  # type: ignore[method-assign]
     CLOCK.share_with("asyncio.base_events")

@@ -145,7 +145,7 @@ class Working(StoreStage):
             misconception="",
             sentence=f"we killed your worker and restarted it, and the list 'cards' now lacks {self.missing()}",
             expected=self.expected,
-            got=self.cards(),
+            got=self.stored(),
         )
         self.require_empty_queue()
 
@@ -160,6 +160,13 @@ class Working(StoreStage):
 
     def cards(self) -> list[str]:
         return self.store.lrange("cards", 0, -1) if self.store.type("cards") == "list" else []
+
+    def stored(self) -> str:
+        """Describe what Redis holds under the key 'cards'."""
+        kind = self.store.type("cards")
+        if kind == "list":
+            return str(self.cards())
+        return "no key 'cards'" if kind == "none" else f"a Redis {kind} under the key 'cards', and not a list"
 
     def missing(self) -> list[str]:
         return list((Counter(self.expected) - Counter(self.cards())).elements())
@@ -181,7 +188,7 @@ class Working(StoreStage):
             self.must(
                 self.worker.broke_down,
                 misconception="",
-                sentence="your function returned, and left a job in the queue; a worker must keep waiting for jobs",
+                sentence="your function returned, but a worker must keep waiting for jobs",
                 at=self.worker,
                 requirement=1,
             )
@@ -217,7 +224,7 @@ class Working(StoreStage):
             misconception="",
             sentence="the list 'cards' does not hold one greeting for each job",
             expected=self.expected,
-            got=cards,
+            got=self.stored(),
         )
         self.must(
             cards[: len(self.earlier_cards)] == self.earlier_cards,
