@@ -64,6 +64,7 @@ inspects the server:
 inspects those brokers. Follow these rules in every case:
 
 - Judge by what the servers and the wiretap show. The child can forge anything that it reports.
+- Show a result as it was returned. If the driver or JSON would change it, send it with `returned.capture`.
 - Name a misconception only if the evidence allows no other explanation, and otherwise pass "". If two mistakes look
   alike, put a case first that only one of them fails, or give `must` each ID with the condition that proves it.
 - A tick must mean that the case happened. If a design can avoid the case's situation, report it with `reached`.

@@ -215,7 +215,7 @@ MISTAKES = [
     ),
     ("T.4", 1, "", "after put", {"set(key, value)": "set(key, value, nx=True)"}),
     ("T.4", 1, "", "another process", {"shard_of(key, 3)": "hash(key) % 3"}),
-    ("T.4", 1, "", "stored an empty string", {".get(key)": ".get(key) or None"}),
+    ("T.4", 1, "", "a put of an empty string", {".get(key)": ".get(key) or None"}),
     ("T.4", 1, "", "never stored, get(stores, 'Zoe')", {".get(key)": '.get(key) or ""'}),
     ("T.4", 1, "", "expiry time", {"set(key, value)": "set(key, value, ex=600)"}),
     (
