@@ -23,11 +23,12 @@ from labsupport.observe.sweep.brake import Brake
 from labsupport.observe.sweep.brokers import is_acknowledgement, redelivery_delay_s
 from labsupport.observe.sweep.crash_tap import CrashTap
 from labsupport.observe.sweep.effects import Effects
+from labsupport.observe.sweep.excerpt import KILLED, RESTARTED, excerpt_of
 from labsupport.observe.sweep.plan import Plan, Point, Trace
 from labsupport.observe.sweep.reader import UNREAD, Reader, call, is_same
 from labsupport.observe.sweep.steps import Step, moment_of
 from labsupport.observe.sweep.untapped import Untapped
-from labsupport.observe.sweep.waiting import Follower, Life, NoResult, Rules
+from labsupport.observe.sweep.waiting import Follower, Life, NoResult, Rules, Withheld
 from labsupport.observe.wiretap import one_line
 from labsupport.observe.wiretap.lenient import running_servers
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
@@ -66,15 +67,18 @@ class CrashRun:
     is_fault: bool = False
     waited_s: float = 0.0
     _may_be_waiting: bool = dataclasses.field(default=False, repr=False)
+    _is_acknowledged: bool = dataclasses.field(default=False, repr=False)
+    _excerpt: CaseRecord | None = dataclasses.field(default=None, repr=False)
 
     def __repr__(self) -> str:
         return f"killed {self.moment}: {self._outcome()}"
 
     def _outcome(self) -> str:
         if self.error:
-            return f"{self.result!r} (after the restart: {self.error.splitlines()[-1]})"
+            return f"{self.result!r} (after the restart: {masked(self.error.splitlines()[-1])})"
         if self.waited_s and self._may_be_waiting:
-            return f"{self.result!r} (not recovered after waiting {round(self.waited_s, 1):g} s)"
+            state = "acknowledged, and not recovered" if self._is_acknowledged else "not recovered"
+            return f"{self.result!r} ({state} after waiting {round(self.waited_s, 1):g} s)"
         return repr(self.result)
 
 
@@ -120,6 +124,11 @@ class Crashes:
             reasons = " ".join([*self.left_out, *self.notes])
             return [_Inconclusive("at a moment that was not tested", reasons, "", False, "unknown", "", None)]
         return [run for run in self.runs if run.is_fault]
+
+    @property
+    def _first_fault(self) -> CaseRecord | None:
+        """The events that explain the first fault, if there is one."""
+        return next((run._excerpt for run in self.runs if run.is_fault), None)
 
     def __repr__(self) -> str:
         lines = [f"without a crash: {self.expected!r}"]
@@ -168,10 +177,21 @@ class Sweep:
 
     def run(self, report: Callable[[int, int], None] = lambda number, total: None) -> Crashes:
         """Make all runs. `report` is called before each crash."""
-        reader = self._reader
         # Where an early call of `result` could break a session, the first run shows whether it uses one.
-        is_cautious = not (reader.can_poll or self.idle_s)
-        expected, trace = self._plain_run()
+        is_cautious = not (self._reader.can_poll or self.idle_s)
+        try:
+            expected, trace = self._plain_run()
+        except Withheld as reason:
+            raise self._no_plain_result(reason, do=f"let it acknowledge its job, or {reason.advice}") from None
+        try:
+            return self._sweep(expected, trace, is_cautious, report)
+        except Withheld as reason:  # This ended a further run without a crash.
+            self.crashes = self.crashes or Crashes(expected, [], [], [])
+            self.crashes.left_out.append(_stopped_by(reason))
+            return self.crashes
+
+    def _sweep(self, expected: Any, trace: Trace, is_cautious: bool, report: Callable[[int, int], None]) -> Crashes:
+        reader = self._reader
         first = Plan(trace)
         if is_cautious and not self._shares_session:
             reader.can_poll = True
@@ -237,6 +257,9 @@ class Sweep:
                     run = runs[point] = self._crash_run(plan, point, crashes, effects)
                 except _NotNeeded:
                     continue
+                except Withheld as reason:
+                    crashes.left_out.append(_stopped_by(reason))
+                    break
                 except NoResult as reason:
                     if may_plan_again and isinstance(reason, _Missing):
                         raise
@@ -264,10 +287,11 @@ class Sweep:
         return crashes
 
     def _limits(self, crashes: Crashes, plan: Plan, effects: Effects, untried: int) -> Iterator[str]:
-        if any(run.waited_s and run._may_be_waiting for run in crashes.runs):
+        waiting = [run for run in crashes.runs if run._may_be_waiting and not run._is_acknowledged]
+        if any(run.waited_s for run in waiting):
             option = "idle_s" if self.idle_s else "recovery_s"
             yield f"A job with a longer lease or timeout may still run later. To wait for it, raise {option}."
-        elif any(run._may_be_waiting for run in crashes.runs) and any(EXPIRY.search(step.arrival) for step in plan.job):
+        elif waiting and any(EXPIRY.search(step.arrival) for step in plan.job):
             yield "The sweep restarts a program only once, so it may have exited before a lease expired."
         if crashes.verdict == "passed":
             if untried:
@@ -386,12 +410,11 @@ class Sweep:
             follower = start()
             try:
                 trace = follower.until_settled(earlier)
+            except Withheld:
+                raise
             except NoResult as reason:
-                raise LearnerError(
-                    f"The run of {self.name} without a crash has no result.",
-                    cause=str(reason),
-                    do="let setup create only one or two jobs, and let result return a value that stops changing",
-                ) from None
+                advice = "let setup create only one or two jobs, and let result return a value that stops changing"
+                raise self._no_plain_result(reason, do=advice) from None
             error = follower.life.error
         self._rules.settled = reader.value
         self._was_done = follower.is_done
@@ -414,6 +437,9 @@ class Sweep:
         if not earlier:
             self._shares_session = sessions.usage() != usage
         return expected, trace
+
+    def _no_plain_result(self, reason: NoResult, do: str) -> LearnerError:
+        return LearnerError(f"The run of {self.name} without a crash has no result.", cause=str(reason), do=do)
 
     def _idle_run(self, plan: Plan, expected: Any) -> Sequence[Step]:
         """Start the program again after its work, and return its steps, or none if it found more to do."""
@@ -450,6 +476,8 @@ class Sweep:
                 raise _NotNeeded
             raise _Missing("that message did not occur again; the program varies, or setup does not reset everything")
         follower.life.kill()
+        if not follower.life.children:
+            tap.show(KILLED)
         tap.drop_and_disconnect(self.name)
         return follower, crash
 
@@ -468,10 +496,14 @@ class Sweep:
                 children = last.life.children
                 error = ""
                 if self.restart:
+                    if not children:
+                        tap.show(RESTARTED)
                     last = start()
                     last.until_recovered(is_patient)
                     children = [*children, *last.life.children]
                     error = last.life.error
+                    if not error:
+                        last.require_redelivery()
                 is_final = not self.restart or last.is_final
                 moment = moment_of(crash, tap.steps, point.when)
                 record = record_of(f"Killed {moment}", tap, children)
@@ -494,9 +526,20 @@ class Sweep:
         run = CrashRun(
             moment, masked(event.text), event.label, event.sent, result, error, record, is_fault, last.waited_s
         )
+        if not is_fault:
+            return run
         # A job that has run to its end, perhaps twice, is not waiting for a lease.
         is_over = plan.is_complete(tap.steps) and last.is_done and not self._is_initial(result)
-        return dataclasses.replace(run, _may_be_waiting=self.restart and is_fault and not is_over)
+        return dataclasses.replace(
+            run,
+            _may_be_waiting=self.restart and not is_over,
+            _is_acknowledged=plan.is_acknowledged(tap.steps),
+            _excerpt=excerpt_of(record, plan, tap.steps) if record else None,
+        )
+
+
+def _stopped_by(reason: Withheld) -> str:
+    return f"The sweep stopped, because {reason}. {reason.advice.capitalize()}."
 
 
 class _Missing(NoResult):

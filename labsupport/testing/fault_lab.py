@@ -21,6 +21,7 @@ from labsupport.environment import frozen
 from labsupport.errors import LearnerError
 from labsupport.observe.crash_points import RECOVERY_S, Crashes, Sweep
 from labsupport.observe.rerouting import rerouted
+from labsupport.observe.sweep import excerpt
 from labsupport.services import fault_log
 from labsupport.services.lifecycle import client_errors
 from labsupport.services.lifecycle.base import Service, running_services, stop_observers
@@ -38,6 +39,7 @@ Sections = dict[object, tuple[str, str]]  # This maps a source, such as a progra
 
 PROGRAM_LOG_LINES = 100
 SERVER_LOG_LINES = 20
+FILED_LOG_LINES = 2_000
 OTHER_CLIENTS = ("grpc", "thrift", "psycopg2")  # These packages are not among the `clients` of any server.
 
 _open_labs: list[FaultLab] = []
@@ -67,6 +69,7 @@ class FaultLab:
         self._proxies: list[Proxy] = []
         self._reported_proxies: list[Proxy] = []
         self._untried: list[str] = []
+        self._has_unpassed_sweep = False
         self._faults: list[fault_log.LoggedFault] = []
         self._began = time.monotonic()
         self._cleanup = contextlib.ExitStack()
@@ -130,8 +133,9 @@ class FaultLab:
         """Kill a command at each of its requests and replies in turn, start it again, and return the results.
 
         The command must get the addresses of servers from `start` in its arguments or its environment, where they are
-        replaced with those of a wiretap. A failing test shows the table of results. If some of the job's crash points
-        were left out, there is also a `RuntimeWarning`. After a passing test, pytest's summary says what was not tried.
+        replaced with those of a wiretap. A failing test shows the table of results, and the first fault's messages
+        before the crash and after the restart. If some of the job's crash points were left out, there is also a
+        `RuntimeWarning`. After a passing test, pytest's summary says what was not tried.
 
         Args:
             command, env, cwd: The program, as for `run`.
@@ -160,6 +164,9 @@ class FaultLab:
             if sweep.crashes:
                 table = f"{sweep.crashes}\n(logs: {self._log_folder})"
                 self._saved_sections[object()] = ("Captured crash points", table)
+        if crashes._first_fault:
+            self._saved_sections[object()] = ("Captured first fault", excerpt.as_text(crashes._first_fault))
+        self._has_unpassed_sweep |= crashes.verdict != "passed"
         for sentence in crashes.left_out:
             warnings.warn(sentence, RuntimeWarning, stacklevel=2)
         if crashes.verdict != "failed":
@@ -272,7 +279,19 @@ class FaultLab:
             sections[program] = (f"Captured log of {program} ({state})", text)
         for server in running_services():
             sections |= _logs_of(server)
+        for lab in _open_labs:
+            if lab._has_unpassed_sweep:
+                lab._file_server_logs(sections)
         return sections | self._saved_sections
+
+    def _file_server_logs(self, sections: Sections) -> None:
+        """Move the running servers' logs into files. After a sweep, they end with its last calls of `result`."""
+        nodes = [node for server in running_services() for node in server._everybody()]
+        for number, node in enumerate(nodes):
+            if node.state == "running" and node in sections:
+                del sections[node]
+                log = f"{node!r}\n{node.logs(FILED_LOG_LINES)}\n"
+                (self._log_folder / f"server-{number}.log").write_text(log, "utf-8")
 
     def _excuse_earlier_faults(self) -> None:
         for proxy in self._proxies:
@@ -290,6 +309,7 @@ class FaultLab:
     def _forget_finished_test(self) -> None:
         self._faults.clear()
         self._untried.clear()
+        self._has_unpassed_sweep = False
         self._excuse_earlier_faults()
         self._began = time.monotonic()
         self._saved_sections.clear()

@@ -34,6 +34,7 @@ def crash_at_every_message(
 
     The first run has no crash, and gives the expected result. The job's messages are tried first, and then those of
     start-up, polls and heartbeats. If the sweep could not test the whole job, it is inconclusive and says why.
+    Below the table, a diagram shows the first fault's messages before the crash and after the restart.
 
     Args:
         function, arguments, options: The program, as for `spawn`. A process that `spawn` has started with the same
@@ -120,7 +121,8 @@ def _table(crashes: Crashes, progress: str = "") -> CrashTable:
         if process.running
     ]
     notes = [*crashes.left_out, *crashes.notes, *others, *crashes.limits]
-    return CrashTable(repr(crashes.expected), rows, notes, crashes.verdict == "inconclusive", progress)
+    first_fault = None if progress else crashes._first_fault
+    return CrashTable(repr(crashes.expected), rows, notes, crashes.verdict == "inconclusive", progress, first_fault)
 
 
 class _ShownCrashes(Crashes):

@@ -6,11 +6,13 @@ import re
 import sys
 
 import pexpect
+import pika
 import pytest
 import redis
 
-from labsupport import LearnerError, Redis, environment
+from labsupport import LearnerError, RabbitMQ, Redis, environment
 from labsupport.locations import COURSE
+from labsupport.observe.sweep.excerpt import KILLED, MAX_EVENTS, RESTARTED
 
 TASKS = """
 import os
@@ -91,6 +93,62 @@ def test_a_command_follows_the_address_in_its_arguments(fault_lab):
     assert [(run.is_request, run.result) for run in crashes.runs] == [(True, 1), (False, 2)]
     assert any(str(crashes) in text for _, text in fault_lab._logs().values())
     assert [line.split()[0] for line in str(crashes).splitlines()[1:3]] == ["ok", "FAULT"]
+
+
+SKIPS_ITS_RETRY = """
+import pika, redis, sys
+store = redis.from_url(sys.argv[2])
+channel = pika.BlockingConnection(pika.URLParameters(sys.argv[1])).channel()
+for method, _, body in channel.consume("jobs"):
+    if store.sadd("seen", "job"):
+        store.incrby("total", 5)
+    channel.basic_ack(method.delivery_tag)
+"""
+
+
+def test_a_failing_sweep_explains_its_first_fault(fault_lab):
+    broker = fault_lab.start(RabbitMQ())
+    server = fault_lab.start(Redis())
+    store = redis.Redis.from_url(server.url)
+
+    def setup():
+        store.flushdb()
+        with pika.BlockingConnection(pika.URLParameters(broker.url)) as connection:
+            channel = connection.channel()
+            channel.queue_delete("jobs")
+            channel.queue_declare("jobs", durable=True)
+            channel.basic_publish("", "jobs", "https://ann:secret@shop/\x1b[2J")
+
+    command = ["python", "-c", SKIPS_ITS_RETRY, broker.url, server.url]
+    crashes = fault_lab.crash_at_every_message(command, setup=setup, result=lambda: store.get("total"), recovery_s=2)
+    assert "acknowledged" in repr(crashes.faults) and "recovery_s" not in repr(crashes)
+    sections = dict(fault_lab._logs().values())
+    assert list(sections) == ["Captured crash points", "Captured first fault"]
+    text = sections["Captured first fault"]
+    story = ["SADD", "INCRBY total 5 (lost)", KILLED, RESTARTED, "redelivered=true", "program: 0", "basic.ack"]
+    assert re.search(".*".join(map(re.escape, story)), text, re.DOTALL), text
+    assert "secret" not in text and "\x1b" not in text
+    assert any("RabbitMQ" in log.read_text() for log in fault_lab._log_folder.glob("server-*.log"))
+    server.nodes[0].kill()
+    assert server.nodes[0] in fault_lab._logs()  # The log of a server that is down may be the explanation.
+
+
+def test_the_explanation_is_bounded_and_only_a_failing_sweep_has_one(fault_lab):
+    server = fault_lab.start(Redis())
+    store = redis.Redis.from_url(server.url)
+
+    def sweep(code):
+        command = ["python", "-c", f"import redis, sys; store = redis.from_url(sys.argv[1]); {code}", server.url]
+        fault_lab.crash_at_every_message(command, setup=store.flushdb, result=lambda: store.get("total"), max_crashes=4)
+        return dict(fault_lab._logs().values())
+
+    sections = sweep("store.set('total', 1)")
+    assert "Captured first fault" not in sections and server.nodes[0] in fault_lab._logs()
+    with pytest.warns(RuntimeWarning, match="Left out"):
+        sections = sweep("store.incr('total'); [store.set(f'key-{n}', n) for n in range(100)]")
+    lines = sections["Captured first fault"].splitlines()
+    assert len(lines) <= MAX_EVENTS + 3 and "not shown" in lines[-1]
+    assert sum("INCRBY total" in line for line in lines[1:]) == 2
 
 
 SWEEP = """

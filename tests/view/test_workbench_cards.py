@@ -1,5 +1,6 @@
 """The workbench's cards state what was recorded, and keep the learner's text from becoming markup."""
 
+import dataclasses
 import itertools
 import random
 
@@ -58,10 +59,19 @@ def test_a_table_names_its_faults_and_has_one_script_for_all_runs():
     assert card.page().count("customElements.define") == 1
 
 
+def test_the_first_fault_is_drawn_without_a_click():
+    record = crashed_worker()
+    card = CrashTable("5", [CrashRow("before SET", "0", True, record)], first_fault=record)
+    arrows = BeautifulSoup(card.html(), "html.parser").select("details[open] .lab-arrow")
+    assert len(arrows) == len(MessageDiagram(record).messages()) > 0
+    assert card.text().endswith(MessageDiagram(record).text())
+
+
 def test_the_learners_text_stays_text():
     record = crashed_worker(name=MARKUP, job=MARKUP)
     rows = [CrashRow(MARKUP, MARKUP, True, record), CrashRow(MARKUP, MARKUP, False, None)]
-    for card in (MessageDiagram(record, [MARKUP]), CrashTable(MARKUP, rows, [MARKUP])):
+    excerpt = dataclasses.replace(record, title=MARKUP)
+    for card in (MessageDiagram(record, [MARKUP]), CrashTable(MARKUP, rows, [MARKUP], first_fault=excerpt)):
         page = BeautifulSoup(card.page(), "html.parser")
         assert page("img") == [] and MARKUP in page.get_text()
 

@@ -17,8 +17,9 @@ import redis
 
 from labsupport import LearnerError, RabbitMQ, Redis, crash_at_every_message, spawn, watch_messages
 from labsupport.observe.sweep.brake import Brake
-from labsupport.observe.sweep.brokers import redelivery_delay_s
+from labsupport.observe.sweep.brokers import Delay, rebalance_delays, redelivery_delay_s
 from labsupport.observe.wiretap import WireEvent
+from labsupport.observe.wiretap.events import Caption
 from labsupport.processes import platforms
 from tests.kernels import Output, lab_variables, started_kernel
 from tests.manual import DOCS, code_blocks
@@ -73,6 +74,8 @@ def test_a_worker_without_markers_is_killed_at_each_message(broker, server, one_
     assert (crashes.expected, crashes.left_out, crashes.notes) == (5, [], [])
     assert not any(run.waited_s for run in crashes.runs)  # A lesson's sweep must not wait for the recovery time.
     assert [(run.label, run.result) for run in crashes.runs if run.is_request] == [("basic.consume", 5), *table]
+    shown = [(event.kind.value, event.label) for event in crashes._first_fault.events]
+    assert ("start", "") in shown[shown.index(("kill", "")) :]
     for run in crashes.runs:
         assert run._record.opening.kind == "kill"
         lost = [event.text for event in run._record.events if event.is_lost]
@@ -145,6 +148,7 @@ def test_a_fault_that_cost_a_wait_ends_the_sweep_unless_more_crashes_are_request
     crashes = crash_at_every_message(worker, **work, recovery_s=0.5, max_crashes=max_crashes)
     assert ("did not try" in repr(crashes)) == (max_crashes is None)
     assert [run._outcome() for run in crashes.faults] == ["None (not recovered after waiting 0.5 s)"] * faults
+    assert "raise recovery_s" in repr(crashes)
 
 
 def claims_twice(store):
@@ -368,6 +372,97 @@ def test_a_delayed_redelivery_is_not_taken_for_a_lost_message(nats_server, serve
 
     crashes = crash_at_every_message(worker, setup=setup, result=lambda: store.get("total"), recovery_s=2)
     assert {run.result for run in crashes.runs} == {b"5", b"10"}
+
+
+@pytest.fixture
+def jetstream_sweep(nats_server, server, store):
+    """Return a function that sweeps an idempotent worker, and returns the results with the worker's deliveries."""
+    stream = f"jobs-{uuid.uuid4().hex}"
+
+    def sweep(subscription="durable", **config):
+        async def setup():
+            store.delete("total")
+            async with await nats.connect(nats_server.url) as nc:
+                js = nc.jetstream()
+                await js.add_stream(name=stream, subjects=[stream])
+                await js.purge_stream(stream)
+                await js.add_consumer(stream, durable_name="billing", **config)
+                await js.publish(stream, b"5")
+
+        async def worker():
+            js = (await nats.connect(nats_server.url)).jetstream()
+            client = redis.Redis.from_url(server.url)
+            if subscription == "bound":
+                jobs = await js.pull_subscribe_bind("billing", stream)
+            else:
+                durable = "billing" if subscription == "durable" else None
+                jobs = await js.pull_subscribe(stream, durable, stream, nats.js.api.ConsumerConfig(**config))
+            while True:
+                for message in await jobs.fetch(timeout=600):
+                    client.pipeline().set("total", message.data).rpush(
+                        "tries", message.metadata.num_delivered
+                    ).execute()
+                    await message.ack()
+
+        crashes = crash_at_every_message(worker, setup=setup, result=lambda: store.get("total"), recovery_s=2)
+        return crashes, set(store.lrange("tries", 0, -1))
+
+    store.delete("tries")
+    return sweep
+
+
+@pytest.mark.parametrize(
+    ("setting", "config"),
+    [
+        ("ack_wait", {"ack_wait": 3600}),
+        pytest.param("backoff", {"backoff": [3600, 7200], "max_deliver": 5}, marks=pytest.mark.long),
+    ],
+)
+def test_a_redelivery_that_the_sweep_cannot_await_is_named_and_not_forced(jetstream_sweep, setting, config):
+    crashes, tries = jetstream_sweep(**config)
+    assert (crashes.verdict, crashes._first_fault, tries) == ("inconclusive", None, {b"1"})
+    (reason,) = crashes.left_out
+    assert f"the {setting} of the JetStream consumer billing is 3600 s" in reason and "Shorten" in reason
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("subscription", "config", "verdict"),
+    [
+        ("durable", {}, "passed"),
+        ("durable", {"backoff": [3, 3600], "max_deliver": 5}, "passed"),
+        ("ephemeral", {"ack_wait": 3600}, "passed"),
+        ("bound", {"ack_wait": 3600}, "inconclusive"),
+    ],
+)
+def test_a_safe_jetstream_worker_is_never_called_faulty(jetstream_sweep, subscription, config, verdict):
+    crashes, _ = jetstream_sweep(subscription, **config)
+    assert (crashes.verdict, crashes._first_fault) == (verdict, None), crashes
+    assert ("ack_wait" in repr(crashes)) == (verdict == "inconclusive")
+
+
+def test_only_an_unanswered_join_waits_for_kafkas_session_timeout():
+    text = "JoinGroup group=billing session.timeout.ms=600000 max.poll.interval.ms=900000"
+    request = WireEvent("worker", "other", True, "JoinGroup", caption=Caption("JoinGroup", text))
+    response = WireEvent("worker", "other", False, "", caption=Caption("JoinGroup response", "generation=2"))
+    assert rebalance_delays([request]) == [Delay(600, "the Kafka consumer's session.timeout.ms")]
+    assert rebalance_delays([request, response]) == []
+
+
+@pytest.mark.long
+def test_a_job_that_was_published_again_for_a_retry_may_still_be_waiting(broker, server, one_job):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        channel = pika.BlockingConnection(pika.URLParameters(broker.url)).channel()
+        for method, _, body in channel.consume("jobs"):
+            if method.redelivered:
+                channel.basic_publish("", "later", body)
+            else:
+                store.set("total", 5)
+            channel.basic_ack(method.delivery_tag)
+
+    crashes = crash_at_every_message(worker, **one_job, recovery_s=2, max_crashes=1)
+    assert "raise recovery_s" in repr(crashes) and "acknowledged" not in repr(crashes)
 
 
 def fail_like_grpc():

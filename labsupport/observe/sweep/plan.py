@@ -121,6 +121,15 @@ class Plan:
         """Return whether all of the job's requests have arrived. If not, the missing one may be its acknowledgement."""
         return not self._requests - collections.Counter(step.pattern for step in steps if not step.is_held)
 
+    def is_acknowledged(self, steps: Sequence[Step]) -> bool:
+        """Return whether all of the job's acknowledgements have arrived, and it was not published again for a retry."""
+        arrived = [step for step in steps if not step.is_held]
+        usual = self.background | self.counts.keys()
+        if any(step.event.kind == "publish" and step.pattern not in usual for step in arrived):
+            return False
+        needed = sum(is_acknowledgement(step.event) for step in self.trace.steps)
+        return 0 < needed <= sum(is_acknowledgement(step.event) for step in arrived)
+
     def silence_s(self, steps: Sequence[Step]) -> float:
         """Return how long another plain run with these steps must be watched, once it has the right result."""
         if self._unusual:  # Only a long run tells such rounds from the usual ones.

@@ -8,7 +8,8 @@ lasts until it has made no progress for the recovery time. It ends sooner only o
   Unless a broker tracks the job, none may have arrived twice, because a second claim can leave a lease behind.
 - A function with one thread, whose sleeps are visible, only waits for a server that has nothing to deliver.
 
-Time in which the program or a server waits for a CPU does not count.
+Time in which the program or a server waits for a CPU does not count. If a broker withholds the job for longer than a
+run may take, the run ends without a result as soon as the program has fallen silent.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ import collections
 import dataclasses
 import math
 import time
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Protocol
 
 import psutil
@@ -68,6 +69,12 @@ class Life(Protocol):
 
 class NoResult(Exception):
     """A run cannot be judged. The message completes the sentence "..., because"."""
+
+
+class Withheld(NoResult):
+    """A broker withholds the job for longer than the sweep waits, and would do so in further runs too."""
+
+    advice = "shorten that setting to a few seconds for the test"
 
 
 @dataclasses.dataclass
@@ -123,10 +130,13 @@ class Follower:
         self._listing = _Throttle(self._list_processes, interval_s=0.1, share=0.05)
         self._sampling = _Throttle(self._sample_connections, interval_s=0.2, share=0.02)
         self._reading = _Throttle(self._read, interval_s=0.1, share=0.1)
+        self._foreseeing = _Throttle(self._foresee_delays, interval_s=1.0, share=0.02)
         self._quiet_s = 0.0  # This is the time since the last change or message, other than a poll or a heartbeat.
         self._stalled_s = 0.0  # This is the time since the last progress, which a retry is not.
         self._limit_s = max(rules.recovery_s, rules.idle_s or 0, 1.5 * plan.pause_s if plan else 0)
-        self._deadline = time.monotonic() + RUN_TIMEOUT_S + 6 * self._limit_s
+        self._timeout_s = RUN_TIMEOUT_S + 6 * self._limit_s
+        self._deadline = time.monotonic() + self._timeout_s
+        self._delay_s = 0.0  # A broker's delay that the run accepts postpones its deadline.
         self.steps: list[Step] = []
         self.waited_s = 0.0
         self.is_done = rules.done is None
@@ -199,6 +209,16 @@ class Follower:
                 return
         self._read()
 
+    def require_redelivery(self) -> None:
+        """Raise `Withheld` if a restart has ended without the crashed process's job, which may still come."""
+        delays = brokers.redelivery_delays(list(self._tap.shown), before=self._first_message)
+        self._accept(delays)
+        for delay in delays:
+            if delay.is_assumed and self.waited_s:
+                raise Withheld(
+                    f"the job was not redelivered within {self.waited_s:g} s, and {delay.setting} may be longer"
+                )
+
     @property
     def is_final(self) -> bool:
         """Whether a longer wait would have been pointless."""
@@ -245,6 +265,22 @@ class Follower:
         messages = list(self._tap.shown)
         return brokers.is_joining(messages[self._first_message :]) or brokers.redelivery_delay_s(messages) > 0
 
+    def _foresee_delays(self) -> None:
+        messages = list(self._tap.shown)
+        # Until the recovery time has passed, the program may still be working on a job that it has received itself.
+        before = None if self._stalled_s >= self._limit_s else self._first_message
+        self._accept(brokers.redelivery_delays(messages, before))
+        self._accept(brokers.rebalance_delays(messages[self._first_message :]))
+
+    def _accept(self, delays: Sequence[brokers.Delay]) -> None:
+        """Allow time for the brokers' delays, or raise `Withheld` if one is too long."""
+        for delay in delays:
+            if delay.seconds >= self._timeout_s:
+                raise Withheld(
+                    f"{delay.setting} is {delay.seconds:.0f} s, and a run is limited to {self._timeout_s:.0f} s"
+                )
+            self._delay_s = max(self._delay_s, delay.seconds)
+
     def _is_out_of_time(self) -> bool:
         limits = [(self._stalled_s, self._limit_s), (self._timer.idle_s, self._rules.idle_s or math.inf)]
         for passed_s, limit_s in limits:
@@ -276,7 +312,12 @@ class Follower:
         self._take_steps()
         if tap.undecoded or tap.shown.is_cut:
             raise NoResult("the program sent too much data, or data that could not be decoded")
-        if time.monotonic() > self._deadline:
+        # A restart gets the time to find its job in another way, such as through a new consumer.
+        usual_pause_s = 1.5 * self._plan.pause_s if self._plan else 0.0
+        has_connected = len(tap.shown) > self._first_message
+        if has_connected and self._stalled_s >= 2 * SILENCE_S + usual_pause_s:
+            self._foreseeing.run_if_due()
+        if time.monotonic() > self._deadline + self._delay_s:
             raise NoResult("the work did not come to an end, or the machine was too busy")
         return not has_ended
 

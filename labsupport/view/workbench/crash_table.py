@@ -15,6 +15,7 @@ from labsupport.view.workbench.card import WorkbenchCard
 from labsupport.view.workbench.message_diagram import MessageDiagram
 
 HEADER = ("Killed", "Result", "")
+FIRST_FAULT = "The first fault"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,6 +47,7 @@ class CrashTable(WorkbenchCard):
         notes: Sentences that say what was left out.
         is_inconclusive: Whether the rows show no fault, but do not cover the job.
         progress: The headline while the sweep is still running.
+        first_fault: The events that explain the first fault, which are drawn below the table.
     """
 
     expected: str
@@ -53,6 +55,7 @@ class CrashTable(WorkbenchCard):
     notes: Sequence[str] = ()
     is_inconclusive: bool = False
     progress: str = ""
+    first_fault: CaseRecord | None = None
 
     def __post_init__(self) -> None:
         self._faults = sum(row.is_fault for row in self.rows)
@@ -74,7 +77,10 @@ class CrashTable(WorkbenchCard):
     def text(self) -> str:
         caption = f"{self.headline}. Without a crash, the result is {self.expected}."
         table = Table(caption, HEADER, [_cells(row) for row in self.rows]).text() if self.rows else caption
-        return "\n".join([table, *self.notes])
+        lines = [table, *self.notes]
+        if self.first_fault:
+            lines += [f"{FIRST_FAULT}. {self.first_fault.title}:", MessageDiagram(self.first_fault).text()]
+        return "\n".join(lines)
 
     def html(self) -> str:
         has_runs = any(row.record for row in self.rows)
@@ -88,6 +94,9 @@ class CrashTable(WorkbenchCard):
         if self.rows:
             parts.append(f'<div class="lab-crash lab-header">{_columns(HEADER)}</div>')
         parts += [*map(_row, self.rows), "" if self.is_inconclusive else self._notes_html()]
+        if self.first_fault:
+            summary = f"<summary><b>{FIRST_FAULT}</b> <small>{escape(self.first_fault.title)}</small></summary>"
+            parts.append(f"<details open>{summary}{MessageDiagram(self.first_fault).drawing()}</details>")
         if has_runs:
             parts.append(viewer_script())
         return "".join(parts)

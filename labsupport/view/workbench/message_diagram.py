@@ -59,10 +59,13 @@ class MessageDiagram(WorkbenchCard):
     def text(self) -> str:
         return "\n".join(filter(None, [*map(_sentence, self._events()), self._absence(), *self.notes]))
 
+    def drawing(self) -> str:
+        """Return the HTML of the diagram alone."""
+        events = self._events()
+        return _diagram(events, _lanes(events, self.first)) if events else ""
+
     def html(self) -> str:
-        parts = []
-        if events := self._events():
-            parts.append(_diagram(events, _lanes(events, self.first)))
+        parts = [self.drawing()]
         if absence := self._absence():
             parts.append(f'<p class="lab-note">{absence}</p>')
         parts.append(self._notes_html())

@@ -57,7 +57,7 @@ def test_a_learner_runs_watches_and_crashes_a_worker(open_notebook):
     learner.sees("watch", diagram.locator(".lab-lanes"), diagram.locator(".lab-arrow", has_text="INCRBY total 7"))
 
     learner.run()
-    row = table.locator("summary", has_text="before INCRBY total 5 reaches Redis")
+    row = table.locator("summary.lab-crash", has_text="before INCRBY total 5 reaches Redis")
     learner.sees("crashes", row, table.get_by_text("changed the result"))
     expect(row).to_contain_text("0 ✗ differs")
     row.click()
