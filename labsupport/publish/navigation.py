@@ -198,7 +198,8 @@ def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str
     section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, introductions=introductions)
     opening, *sections = re.split(r"(?m)^(?=## )", text)
     kept = [one for one in sections if not one.startswith(("## Start with the tour\n", "## Lessons\n"))]
-    return "".join([COURSE_SIZE.sub(", in an edition for your class", opening), section, *kept])
+    edition = ", in an edition for your class" if term else ", in an edition with the lessons listed below"
+    return "".join([COURSE_SIZE.sub(edition, opening), section, *kept])
 
 
 def _link(visit: Visit, exercises: Sequence[str], folder: str = "") -> str:

@@ -39,6 +39,7 @@ def main(args: argparse.Namespace) -> int:
 
     tour = [lesson for lesson in catalogue.TOUR if catalogue.solved_notebook(lesson).exists()]
     recorded = [(lesson, _record(lesson, cache)) for lesson in (*tour, *lessons, catalogue.PRIMER)]
+    recorded = [(lesson, material.with_directions(lesson, notebook, lessons)) for lesson, notebook in recorded]
     scratch = orphans.private_directory("site")
     try:
         built = scratch / "site"

@@ -2,22 +2,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+import copy
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
+
+import nbformat
 
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
-from labsupport.lessons import catalogue
-from labsupport.publish import edition, pages, selection, shipped
+from labsupport.lessons import catalogue, route
+from labsupport.publish import edition, navigation, pages, selection, shipped
 
 # The lessons and the manual show or link to the course's files in these folders.
 FOLDERS = ("lessons/images/", "lessons/idl/", "lessons/examples/", "docs/terms/")
+EXAMPLES_PAGE = "lessons/examples/README.md"
 
 
 def selected(lessons: Collection[Lesson]) -> dict[str, bytes]:
     """Return the files that learners get on a site with these lessons."""
-    withheld = [edition.file_of(one) for one in catalogue.lessons() if one not in lessons]
-    return selection.Selection(locations.COURSE, withheld).final()
+    absent = absent_from(lessons)
+    files = selection.Selection(locations.COURSE, [edition.file_of(one) for one in absent]).final()
+    for name, data in files.items():
+        if name.startswith("lessons/") and name.endswith(".md"):
+            files[name] = navigation.without_links(data.decode(), absent, navigation.in_full_course).encode()
+    return files
+
+
+def absent_from(lessons: Collection[Lesson]) -> list[Lesson]:
+    """Return the course's lessons that a site with `lessons` lacks."""
+    return [one for one in catalogue.lessons() if one not in lessons]
+
+
+def with_directions(
+    lesson: Lesson, recording: nbformat.NotebookNode, lessons: Sequence[Lesson]
+) -> nbformat.NotebookNode:
+    """Return a notebook that leads on to the next of the site's `lessons`, and links to no others, as in an edition."""
+    absent = absent_from(lessons)
+    if not absent:
+        return recording
+    notebook = copy.deepcopy(recording)
+    navigation.add_directions(notebook.cells, lesson, route.visits(lessons, ()))
+    for cell in notebook.cells:
+        if cell["cell_type"] == "markdown":
+            cell["source"] = navigation.without_links(cell["source"], absent, navigation.in_full_course)
+    return nbformat.from_dict(notebook)
 
 
 def beside_notebooks(files: Mapping[str, bytes]) -> dict[str, bytes]:

@@ -22,6 +22,7 @@ from labsupport.publish.site.book import download, extension, landing, lesson_pa
 from labsupport.publish.site.book.scripts import SharedScripts
 
 STATIC = Path(__file__).with_name("static")
+OUTSIDE_SIDEBAR = b"---\norphan: true\n---\n"
 SETTINGS: dict[str, Any] = {
     "project": landing.TITLE,
     "language": "en",
@@ -93,6 +94,7 @@ def _write_sources(
 ) -> None:
     material.write(source, material.downloads(files))
     material.write(source / "lessons", {name: files[f"lessons/{name}"] for name in edition.LESSON_PAGES})
+    material.write(source, {material.EXAMPLES_PAGE: OUTSIDE_SIDEBAR + files[material.EXAMPLES_PAGE]})
     for lesson, recording in recordings:
         page = lesson_page.adapt(lesson, recording, scripts, browser_edition)
         target = source / edition.file_of(lesson)

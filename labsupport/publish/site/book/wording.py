@@ -21,10 +21,22 @@ RECORDED_PANEL = {
         "Go to the last frame, in which the network has healed and the isolated node has rejoined the cluster."
     ),
 }
+TOUR_OPENING = (
+    "It starts a real server on your computer, and talks to it. (Reading a preview? Open the course with "
+    "`python3 -m labsupport lab`.)"
+)
 
 # These passages of the lessons ask the learner to act on a running kernel. The structure is {lesson number: {passage in
 # the notebook: passage in the book}}. A passage that a lesson no longer contains is ignored.
 REWORDED = {
+    "tour/1": {
+        f"Click the cell below, and press **Shift+Enter**. {TOUR_OPENING}": (
+            "The cell below starts a real server, and talks to it."
+        ),
+        "run the collapsed cell below, and choose a prediction. The collapsed cell after the experiment": (
+            "choose a prediction below. The table after the experiment"
+        ),
+    },
     "00": {
         "Open the notebooks with": (
             "This book shows each lesson with the outputs of a recorded run. To run the lessons yourself, open their "

@@ -15,7 +15,6 @@ import nbformat
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import installing
 from labsupport.errors import SetupError
-from labsupport.lessons import catalogue
 from labsupport.processes import orphans
 from labsupport.publish import versions
 from labsupport.publish.site import material
@@ -52,9 +51,7 @@ def build(
     Raises:
         SetupError: A download failed, or JupyterLite could not build the site.
     """
-    included = {lesson.notebook for lesson, _ in recordings}
-    absent = [lesson for lesson in catalogue.lessons() if lesson.notebook not in included]
-    recordings = [(lesson, wording.adapt(lesson, notebook, absent)) for lesson, notebook in recordings]
+    recordings = [(lesson, wording.adapt(lesson, notebook)) for lesson, notebook in recordings]
     source = orphans.private_directory("browser-edition")
     try:
         _write_lessons(recordings, files, source / "files")

@@ -13,8 +13,8 @@ from bs4 import BeautifulSoup
 
 from labsupport import formats
 from labsupport.checks.exercise import Lesson
-from labsupport.lessons import catalogue
 from labsupport.publish import edition, selection, starters
+from labsupport.publish.site import material
 from labsupport.publish.site.lite import runtime
 
 RECORDED = "labsupport/browser/recorded"  # `labsupport.browser.recordings` reads this folder.
@@ -24,10 +24,11 @@ SAW = re.compile(r'^saw\("([^"]+)"', re.MULTILINE)
 
 def write(folder: Path, recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]]) -> None:
     """Write the wheel of `labsupport` to `folder`. It has the files of the package that learners receive."""
-    files = {name: data for name, data in edition.given_out().items() if name.startswith("labsupport/")}
-    released = {lesson.notebook for lesson, _ in recordings}
+    absent = material.absent_from([lesson for lesson, _ in recordings])
+    given_out = edition.given_out([edition.file_of(one) for one in absent])
+    files = {name: data for name, data in given_out.items() if name.startswith("labsupport/")}
     # The checks of a fork's own lesson go out only with its notebook.
-    unreleased = [one for one in catalogue.lessons() if one.notebook not in released and selection.is_added(one)]
+    unreleased = [one for one in absent if selection.is_added(one)]
     left_out = (edition.UNEDITED, *(f"{selection.checks_of(one)}/" for one in unreleased))
     files = {name: data for name, data in files.items() if not name.startswith(left_out)}
     starter_code = {lesson.number: starters.of_lesson(lesson) for lesson, _ in recordings}

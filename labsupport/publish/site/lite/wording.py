@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Sequence
 
 import nbformat
 
 from labsupport.checks.exercise import Lesson
-from labsupport.publish import navigation
-from labsupport.publish.site.book.wording import RECORDED_PANEL
+from labsupport.publish.site.book.wording import RECORDED_PANEL, TOUR_OPENING
 
-# guide.js opens a link to "#site/PATH" as that page of the book, wherever the site is served.
+# The extension `guide` opens a link to "#site/PATH" as that page of the book, wherever the site is served.
 INTRODUCTION = """\
 > **This is the browser edition.** Python runs in your browser. The first cell that you run waits until Python has \
 loaded, which can take a minute.
@@ -24,23 +22,23 @@ loaded, which can take a minute.
 
 # This has the structure of `book.wording.REWORDED`.
 REWORDED = {
+    "tour/1": {TOUR_OPENING: "It shows a recording, in which the code starts a real server and talks to it."},
     "00": {
         "We start three real etcd servers on your machine. If they are already running, `shared` reuses them.": (
             "Here is a recording of three real etcd servers starting."
         ),
         **RECORDED_PANEL,
-    }
+    },
 }
 
 
-def adapt(lesson: Lesson, recording: nbformat.NotebookNode, absent: Sequence[Lesson]) -> nbformat.NotebookNode:
-    """Return a copy of a notebook with an introduction to the browser edition, and no links to `absent` lessons."""
+def adapt(lesson: Lesson, recording: nbformat.NotebookNode) -> nbformat.NotebookNode:
+    """Return a copy of a notebook with an introduction to the browser edition."""
     notebook = copy.deepcopy(recording)
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
             for original, reworded in REWORDED.get(lesson.number, {}).items():
                 cell.source = cell.source.replace(original, reworded)
-            cell.source = navigation.without_links(cell.source, absent)
     unchecked = ", ".join(exercise.id for exercise in lesson.exercises if exercise.needs_servers)
     exercises = f"To check {unchecked}, install the course." if unchecked else "All checks of this lesson run here."
     text = INTRODUCTION.format(exercises=exercises, notebook=lesson.notebook)
