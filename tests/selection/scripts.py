@@ -14,7 +14,7 @@ def _in_jupyterlab(*names: str) -> tuple[str, ...]:
 EXTENSIONS = "environment/jupyter/labextensions/labsupport"
 SAVING = _in_jupyterlab("saving", "walk", "next_day")
 BOOK = ("publish/site/test_book.py", "publish/site/test_book_files.py")
-LITE = ("publish/site/test_lite.py", "publish/site/test_lesson_update.py")
+LITE = ("publish/site/test_lite.py", "publish/site/test_lesson_update.py", "publish/site/test_lite_saving.py")
 REVIEW = ("grading/review/test_in_browser.py", "grading/review/test_keys_in_browser.py")
 RUN_VIEWER = (*_in_jupyterlab("run_viewer", "real_run", "workbench_views", "walk"), "view/test_stripped.py")
 DIAGRAM = (
@@ -27,15 +27,16 @@ TWINS = (*BOOK, "publish/site/test_recordings.py")
 TESTS_OF_SCRIPT = {
     f"{EXTENSIONS}-kernels/kernels.js": (*SAVING, *_in_jupyterlab("saved_views")),
     f"{EXTENSIONS}-navigation/navigation.js": _in_jupyterlab("navigation", "resuming", "saved_views", "saving", "walk"),
-    f"{EXTENSIONS}-reloading/reloading.js": SAVING,
-    f"{EXTENSIONS}-resuming/resuming.js": _in_jupyterlab("resuming", "walk"),
-    f"{EXTENSIONS}-saving/saving.js": SAVING,
-    f"{EXTENSIONS}-versions/versions.js": SAVING,
+    f"{EXTENSIONS}-reloading/reloading.js": (*SAVING, *LITE),
+    f"{EXTENSIONS}-resuming/resuming.js": (*_in_jupyterlab("resuming", "walk"), *LITE),
+    f"{EXTENSIONS}-saving/saving.js": (*SAVING, *LITE),
+    f"{EXTENSIONS}-versions/versions.js": (*SAVING, *LITE),
     "grading/reports/templates/class.js": _in_jupyterlab("grades"),
     "grading/review/templates/drafts.js": REVIEW,
     "grading/review/templates/review.js": REVIEW,
     "publish/site/book/static/book.js": BOOK,
-    "publish/site/lite/guide.js": LITE,
+    "publish/site/lite/labextensions/labsupport-guide/guide.js": LITE,
+    "publish/site/lite/labextensions/labsupport-storage/storage.js": LITE,
     "publish/site/lite/lesson_update.js": LITE,
     "publish/site/twins.js": TWINS,
     "view/exported.js": _in_jupyterlab("export"),

@@ -10,11 +10,13 @@ POLL_INTERVAL_MS = 500  # By default, Playwright polls on every animation frame,
 
 
 class LiteNotebook:
-    """The notebook that is open in a Playwright page. The constructor waits until its kernel is ready."""
+    """The notebook that is open in a Playwright page. By default, the constructor waits until its kernel is ready."""
 
-    def __init__(self, page):
+    def __init__(self, page, *, needs_kernel=True):
         self.page = page
-        self.wait_until_ready()
+        self.wait_until_open()
+        if needs_kernel:
+            self.wait_until_ready()
 
     def wait_until_ready(self):
         session = "window.jupyterapp?.shell?.currentWidget?.sessionContext?.session"
@@ -36,6 +38,11 @@ class LiteNotebook:
     def select(self, cell_id):
         index = self.page.evaluate(f"[...{NOTEBOOK}.model.cells].map(cell => cell.id)").index(cell_id)
         self.page.evaluate(f"index => {{ {NOTEBOOK}.content.activeCellIndex = index; }}", index)
+
+    def show(self, cell_id):
+        """Select a cell, and scroll to it."""
+        self.select(cell_id)
+        self.page.evaluate(f"() => {{ {NOTEBOOK}.content.scrollToItem({NOTEBOOK}.content.activeCellIndex); }}")
 
     def write(self, cell_id, source):
         self.select(cell_id)

@@ -125,7 +125,10 @@ def test_lesson_00_runs_is_solved_survives_a_reload_and_is_graded(site, open_pag
     assert solve(notebook, "00.2", solution("00.2")) == ("pass", "")
     progress = text_of(notebook.run("cleanup"))
     assert re.findall(r"Your progress: (\d+)", progress) == ["1"]
-    assert "12.1*" in progress
+    on_site = [one.id for number in ("00", "10") for one in catalogue.lesson(number).exercises]
+    assert re.findall(r"Your progress: 1 of (\d+)", progress) == [str(len(on_site))]
+    assert "12.1" not in progress
+    assert "10.2" in progress
 
     reload_and_download(notebook, tmp_path / "class" / "ada" / "00_start_here.ipynb")
     assert grade(tmp_path / "class", "00.2") == {"00.2": catalogue.find("00.2").points}
@@ -186,11 +189,38 @@ def test_a_visitor_is_guided_from_the_book_and_finds_the_views_after_a_reload(si
     expect(page.locator(".jp-MarkdownViewer td", has_text="ABD algorithm").first).to_be_visible()
 
 
-def test_the_reworded_passages_are_in_the_published_notebook(site):
-    cells = nbformat.read(site.folder / "lab" / "files" / "00_start_here.ipynb", 4).cells
+@pytest.mark.parametrize(("width", "has_file_browser"), [(390, False), (1440, True)])
+def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_file_browser):
+    page = open_page("lab/lab/index.html?path=00_start_here.ipynb", viewport={"width": width, "height": 844})
+    missing = []
+    page.on("response", lambda response: response.status == 404 and missing.append(response.url))
+    notebook = LiteNotebook(page, needs_kernel=False)
+    notebook.show(next(cell["id"] for cell in notebook.cells() if "images/etcd.svg" in "".join(cell["source"])))
+    page.wait_for_function("document.querySelector('img[src*=\"etcd.svg\"]')?.naturalWidth", polling=POLL_INTERVAL_MS)
+    expect(page.locator("#filebrowser")).to_be_visible(visible=has_file_browser)
+    assert page.locator(".jp-NotebookPanel").bounding_box()["width"] > 0.7 * width
+    assert [url for url in missing if "/images/" in url] == []
+
+
+def test_a_site_of_some_lessons_leads_only_to_those(site):
+    files = site.folder / "lab" / "files"
+    pages = [*files.rglob("*.ipynb"), *files.rglob("*.md")]
+    linked = {name for page in pages for name in re.findall(r"\]\([./]*(\d\d_\w+)\.ipynb", page.read_text("utf-8"))}
+    assert linked == {"00_start_here", "10_raft"}
+    page = (site.folder / "lessons" / "00_start_here.html").read_text("utf-8")
+    assert re.search(r'Next: <a [^>]*href="10_raft.html"', page)
+    assert 'href="examples/README.html"' in page
+    with zipfile.ZipFile(site.folder / "distributed-systems-course.zip") as archive:
+        [readme] = [name for name in archive.namelist() if re.fullmatch(r"[^/]+/README.md", name)]
+        assert "in an edition with the lessons listed below" in archive.read(readme).decode()
+
+
+@pytest.mark.parametrize("number", sorted(wording.REWORDED))
+def test_the_reworded_passages_are_in_the_published_notebook(site, number):
+    cells = nbformat.read(site.folder / "lab" / "files" / f"{catalogue.lesson(number).notebook}.ipynb", 4).cells
     assert "saved only in this browser" in cells[0].source
     prose = "".join(cell.source for cell in cells)
-    assert [passage for passage in wording.REWORDED["00"].values() if passage not in prose] == []
+    assert [passage for passage in wording.REWORDED[number].values() if passage not in prose] == []
 
 
 @pytest.mark.long

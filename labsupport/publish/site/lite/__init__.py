@@ -12,6 +12,7 @@ from typing import Any
 
 import nbformat
 
+from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.environment import installing
 from labsupport.errors import SetupError
@@ -21,19 +22,21 @@ from labsupport.publish.site import material
 from labsupport.publish.site.lite import course_wheel, runtime, wording
 
 KERNEL_LOCK = Path(__file__).with_name("kernel.txt")
-PAGE_SCRIPTS = ("lesson_update.js", "guide.js")
+PAGE_SCRIPT = Path(__file__).with_name("lesson_update.js")
+INSTALLED_JUPYTER = locations.PACKAGE / "environment" / "jupyter"
+SHARED_EXTENSIONS = ("saving", "reloading", "versions", "resuming")
+OWN_EXTENSIONS = Path(__file__).with_name("labextensions")
 # Without a GPU, drawing a smooth spinner takes processor time from the very kernel that it waits for.
 PAGE_STYLE = "<style>.jp-KernelStatus-spinner { animation-timing-function: steps(3) !important; }</style>"
 KERNEL_PLUGIN = "@jupyterlite/pyodide-kernel-extension:kernel"
 KERNELSPEC = {"name": "python", "display_name": "Python (Pyodide)", "language": "python"}
-AUTOSAVE_INTERVAL_S = 5  # The default is two minutes, which would lose the latest work on a reload.
 SETTINGS = {
     "@jupyterlab/apputils-extension:notification": {"fetchNews": "false", "checkForUpdates": False},
     "@jupyterlab/apputils-extension:themes": {"adaptive-theme": True},
     "@jupyterlab/notebook-extension:tracker": {"codeCellConfig": {"lineNumbers": True}},
-    "@jupyterlab/docmanager-extension:plugin": {
-        "autosaveInterval": AUTOSAVE_INTERVAL_S,
-        "defaultViewers": {"markdown": "Markdown Preview"},
+    "@jupyterlab/docmanager-extension:plugin": {"defaultViewers": {"markdown": "Markdown Preview"}},
+    "@jupyterlab/mainmenu-extension:plugin": {
+        "menus": [{"id": "jp-mainmenu-file", "items": [{"command": "labsupport:open-version", "rank": 5}]}]
     },
 }
 
@@ -61,8 +64,9 @@ def build(
         runtime.write_lock(pyodide)
         _write_json(source / "jupyter-lite.json", _configuration(runtime.site_packages(pyodide)))
         _write_json(source / "overrides.json", SETTINGS)
+        _write_extensions(source / "labextensions")
         _run_jupyterlite(source, out, kernel=runtime.installed(KERNEL_LOCK, cache))
-        _add_page_scripts(recordings, out)
+        _add_page_script(recordings, out)
         _declare_icon(out)
     finally:
         orphans.discard(source)
@@ -88,20 +92,26 @@ def _write_lessons(
         nbformat.write(notebook, target)
 
 
+def _write_extensions(folder: Path) -> None:
+    """Write the browser edition's own JupyterLab extensions, and those that it shares with the installed course."""
+    shutil.copytree(OWN_EXTENSIONS, folder)
+    for name in SHARED_EXTENSIONS:
+        shutil.copytree(INSTALLED_JUPYTER / "labextensions" / f"labsupport-{name}", folder / f"labsupport-{name}")
+
+
 def revision_stamp(notebook: nbformat.NotebookNode) -> dict[str, Any]:
     """Return the metadata from which a later site can tell that a notebook is outdated, and which cells were edited."""
     cells = {cell.id: versions.cell_digest(cell) for cell in notebook.cells}
     return {"revision": versions.digest(json.dumps(cells).encode()), "cells": cells}
 
 
-def _add_page_scripts(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path) -> None:
+def _add_page_script(recordings: Sequence[tuple[Lesson, nbformat.NotebookNode]], out: Path) -> None:
     revisions = {f"{lesson.notebook}.ipynb": revision_stamp(notebook)["revision"] for lesson, notebook in recordings}
     _write_json(out / "revisions.json", revisions)
-    for name in PAGE_SCRIPTS:
-        shutil.copy(Path(__file__).with_name(name), out)
+    shutil.copy(PAGE_SCRIPT, out)
     page = out / "lab" / "index.html"
-    scripts = "".join(f'<script type="module" src="../{name}"></script>' for name in PAGE_SCRIPTS)
-    page.write_text(page.read_text("utf-8").replace("</head>", f"{PAGE_STYLE}{scripts}</head>", 1), "utf-8")
+    script = f'<script type="module" src="../{PAGE_SCRIPT.name}"></script>'
+    page.write_text(page.read_text("utf-8").replace("</head>", f"{PAGE_STYLE}{script}</head>", 1), "utf-8")
 
 
 def _declare_icon(out: Path) -> None:
@@ -143,6 +153,7 @@ def _run_jupyterlite(source: Path, out: Path, kernel: Path) -> None:
         *("--apps", "lab", "--no-sourcemaps", "--no-unused-shared-packages"),
         *("--lite-dir", str(source), "--output-dir", str(out)),
         f"--FederatedExtensionAddon.extra_labextensions_path={kernel / 'share' / 'jupyter' / 'labextensions'}",
+        f"--FederatedExtensionAddon.extra_labextensions_path={source / 'labextensions'}",
     ]
     status, printed = installing.run(command, env=os.environ | {"PYTHONPATH": str(kernel)}, cwd=source)
     if status != 0:
