@@ -52,6 +52,7 @@ def test_the_book_has_the_lessons_the_glossary_and_the_manual(site, pages):
         "lessons/CONCEPTS.html",
         "lessons/SOURCE_DOCUMENT.html",
         "lessons/TOOLS.html",
+        "lessons/examples/README.html",
         "lessons/primer.html",
         *LESSON_PAGES,
         *(f"docs/{name.removesuffix('.md')}.html" for name in api_reference.for_website()),
@@ -186,9 +187,8 @@ def test_no_file_contains_a_path_of_the_build_machine(site, files):
 @pytest.mark.parametrize("number", sorted(wording.REWORDED))
 def test_every_reworded_passage_is_still_in_its_lesson(number):
     """If this fails, a lesson's text has changed. Update its entry in book/wording.py."""
-    cells = filter(
-        conversion.is_for_learners, nbformat.read(catalogue.solved_notebook(catalogue.lesson(number)), 4).cells
-    )
+    [lesson] = [one for one in (*catalogue.TOUR, *catalogue.lessons()) if one.number == number]
+    cells = filter(conversion.is_for_learners, nbformat.read(catalogue.solved_notebook(lesson), 4).cells)
     prose = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
     assert [passage for passage in wording.REWORDED[number] if prose.count(passage) != 1] == []
 

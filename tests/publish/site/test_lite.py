@@ -217,7 +217,8 @@ def test_a_site_of_some_lessons_leads_only_to_those(site):
 
 @pytest.mark.parametrize("number", sorted(wording.REWORDED))
 def test_the_reworded_passages_are_in_the_published_notebook(site, number):
-    cells = nbformat.read(site.folder / "lab" / "files" / f"{catalogue.lesson(number).notebook}.ipynb", 4).cells
+    [lesson] = [one for one in (*catalogue.TOUR, *catalogue.lessons()) if one.number == number]
+    cells = nbformat.read(site.folder / "lab" / "files" / f"{lesson.notebook}.ipynb", 4).cells
     assert "saved only in this browser" in cells[0].source
     prose = "".join(cell.source for cell in cells)
     assert [passage for passage in wording.REWORDED[number].values() if passage not in prose] == []
