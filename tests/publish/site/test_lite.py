@@ -199,6 +199,7 @@ def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_fil
     page.wait_for_function("document.querySelector('img[src*=\"etcd.svg\"]')?.naturalWidth", polling=POLL_INTERVAL_MS)
     expect(page.locator("#filebrowser")).to_be_visible(visible=has_file_browser)
     assert page.locator(".jp-NotebookPanel").bounding_box()["width"] > 0.7 * width
+    expect(page.locator('.jp-NotebookPanel-toolbar [data-jp-item-name="run"]')).to_be_visible()
     assert [url for url in missing if "/images/" in url] == []
 
 
