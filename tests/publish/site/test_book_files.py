@@ -220,6 +220,7 @@ def test_a_run_of_the_landing_page_fails_because_of_its_bug_and_shows_no_answer(
     assert "n1 applied" in run.sentence
     assert {function.file for function in run.functions} <= {"raft.py", "figure_8.py", "broken_rafts.py"}
     assert not {"on_request_vote", "handle_append_entries"} & {function.name for function in run.functions}
+    assert "on_read" not in {function.name for function in run.functions}, "these runs have only writes"
 
 
 def test_the_page_on_teaching_offers_its_term_files(files, pages):
