@@ -35,6 +35,7 @@ TESTS_OF_SCRIPT = {
     "grading/review/templates/drafts.js": REVIEW,
     "grading/review/templates/review.js": REVIEW,
     "publish/site/book/static/book.js": BOOK,
+    "publish/site/book/static/search.js": BOOK,
     "publish/site/lite/labextensions/labsupport-guide/guide.js": LITE,
     "publish/site/lite/labextensions/labsupport-storage/storage.js": LITE,
     "publish/site/lite/lesson_update.js": LITE,

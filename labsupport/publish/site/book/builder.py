@@ -38,7 +38,7 @@ SETTINGS: dict[str, Any] = {
     "html_theme_options": {"top_of_page_buttons": []},
     "html_favicon": str(STATIC / "favicon.svg"),
     "html_css_files": ["book.css"],
-    "html_js_files": ["book.js"],
+    "html_js_files": ["book.js", "search.js"],
     "html_copy_source": False,
     "html_show_copyright": False,
     "html_use_index": False,
