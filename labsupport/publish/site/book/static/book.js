@@ -115,7 +115,7 @@
       else target.removeAttribute("tabindex");
     }
   });
-  const scrollable = ".highlight pre, .table-wrapper, .lab-card, .lab-states, .text_html, .landing-exhibit";
+  const scrollable = ".highlight pre, .table-wrapper, .lab-card, .lab-states, .text_html, .landing-exhibit, p:has(> img)";
   document.querySelectorAll(scrollable).forEach(element => observer.observe(element));
 })();
 
