@@ -10,12 +10,13 @@ module keeps that output with the latest cell.
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import sys
 import threading
 import traceback
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from labsupport.kernel import hooks
@@ -40,6 +41,16 @@ _current = threading.local()
 def is_running() -> bool:
     """Return whether the caller runs on behalf of a widget's callback, instead of a cell."""
     return hasattr(_current, "output")
+
+
+@contextlib.contextmanager
+def imitated() -> Iterator[None]:
+    """Let the code in the block count as a widget's callback, although a program has turned the knob."""
+    _current.output = None
+    try:
+        yield
+    finally:
+        del _current.output
 
 
 def install(shell: Any) -> None:

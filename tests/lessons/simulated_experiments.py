@@ -11,6 +11,8 @@ import nbformat
 
 from labsupport.lessons import catalogue
 from labsupport.node.messages import KNOWN
+from labsupport.publish.site import scenes
+from labsupport.publish.site.reader import Reader
 from labsupport.view import open_views
 
 # The cells that each live cell builds on.
@@ -20,18 +22,8 @@ NEEDS = {
     "10": "sitting-2-setup",
     "16": "setup retrying",
 }
-# For each challenge in turn, a setting that meets it. They include those that the folded explanations name.
-SETTINGS = {
-    "01": [{"timeout_ms": 150, "misses": 3}, {"delay_ms": 60, "timeout_ms": 350}],
-    "07": [{"w": 2}, {"n": 5, "r": 3, "w": 3}],
-    "16": [{"rate": 15, "attempts": 4}, {"rate": 30, "attempts": 3, "blocked_percent": 70}],
-}
-# The same for Raft, as the buttons' labels. A role stands for the first server that has it in the latest term.
-CLICKS = [
-    ["Cut off|leader", "Write to|leader", "Heal", "Run 1 s"],
-    ["Cut off|leader", "Write to|leader", "Run 1 s", "Run 1 s", "Write to|leader", "Heal", "Run 1 s"],
-    ["Cut off|follower", "Write to|leader", "Kill|leader", "Heal", "Run 1 s", "Run 1 s", "Run 1 s"],
-]
+# For each challenge of Raft in turn, the clicks that meet it.
+CLICKS = [list(itertools.chain.from_iterable(frames.values())) for frames in scenes.RAFT_CLICKS]
 
 
 @contextlib.contextmanager
@@ -57,17 +49,6 @@ def extremes(sliders):
     return [dict(zip(sliders.ranges, corner, strict=True)) for corner in corners]
 
 
-def server_with(role, rows):
-    """Return the name of the first server that has `role` in the latest term. `rows` are those of a panel."""
-    return max((row for row in rows if row[2] == role), key=lambda row: int(row[3].split()[1]))[0]
-
-
 def click(notebook, step):
     """Perform one step of `CLICKS`, which may also name a server."""
-    label, _, server = step.partition("|")
-    if server in ("leader", "follower"):
-        server = server_with(server, notebook.panel.rows())
-    if label == "Write to":
-        next(button for button in notebook.buttons if button.description == f"{label} {server}").click()
-    else:
-        notebook.panel.act(f"{label.lower()}|{server}", None)
+    scenes.click_in_raft(Reader(notebook.panel, notebook.buttons), step)

@@ -7,7 +7,8 @@ import pytest
 
 from labsupport.lessons.l07_key_value.quorums import write_then_read
 from labsupport.publish.site import twins
-from tests.lessons.simulated_experiments import SETTINGS, experiment, extremes
+from labsupport.publish.site.scenes import SETTINGS
+from tests.lessons.simulated_experiments import experiment, extremes
 
 
 def ticks(view):
@@ -104,10 +105,19 @@ def test_a_read_is_stale_exactly_if_the_quorums_need_not_overlap(count):
         assert write_then_read(n, r, w)[1] == {"fresh reads": available - stale, "stale reads": stale}, (n, r, w)
 
 
-def test_the_website_records_frames_that_differ():
-    with experiment("07") as notebook:
-        page = twins.sliders_twin(notebook.sliders)["text/html"]
-        assert "n 5, r 4, w 4" in page and "write timed out" in page and "data-do=" not in page
+@pytest.mark.parametrize("number", SETTINGS)
+def test_the_website_records_the_sliders_up_to_the_last_tick(number):
+    with experiment(number) as notebook:
+        bundle, metadata = twins.sliders_twin(notebook.sliders, number)
+    first, *_, last = bundle["text/html"].split('<div class="lab-frame"')[1:]
+    assert [frame.count("lab-challenge lab-met") for frame in (first, last)] == [0, 2]
+    assert metadata == {twins.UNMET: []} and "data-do=" not in last
+
+
+def test_the_website_records_raft_up_to_the_last_tick():
     with experiment("10") as notebook:
-        page = twins.performance_twin(notebook.panel._performance)["text/html"]
-        assert "n1 ✗ down" in page and "leader · term 2" in page
+        bundle, metadata = twins.performance_twin(notebook.panel._performance, "10")
+    frames = bundle["text/html"].split('<div class="lab-frame"')[1:]
+    assert [frame.count("lab-challenge lab-met") for frame in frames] == [0, 0, 1, 1, 2, 2, 3]
+    assert metadata == {twins.UNMET: []}
+    assert "✗ down" in frames[-1] and "leader · term 2" in frames[3]

@@ -1,7 +1,8 @@
 """Replace the course's widgets with static twins, which are HTML outputs that work without a kernel.
 
 `install` runs in the kernel that records a lesson. A prediction becomes a group of radio buttons. A panel, a simulation
-by hand and a set of sliders each become a sequence of real frames, which the reader can step through.
+by hand and a set of sliders each become a sequence of real frames, which the reader can step through. The frames
+of an experiment with challenges follow its script in `scenes`.
 """
 
 from __future__ import annotations
@@ -15,15 +16,20 @@ import time
 from collections.abc import Callable, Sequence
 from html import escape
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from labsupport.errors import ServiceError
+from labsupport.publish.site import scenes
+from labsupport.publish.site.reader import Frame, Reader, in_two_layouts
 from labsupport.sim.autoplay import next_choice
 from labsupport.sim.by_hand import ByHand
 from labsupport.view.cards import VerdictCard
+from labsupport.view.charts.live_chart import LiveChart
+from labsupport.view.charts.readings import described
 from labsupport.view.panels import by_hand, network_picture, node_states
 from labsupport.view.panels.by_hand import HandView, Sliders
 from labsupport.view.panels.cluster_map import LEADS, Row
+from labsupport.view.panels.experiment import Experiment
 from labsupport.view.panels.live import Choices
 from labsupport.view.panels.panel import Panel
 from labsupport.view.panels.performance import Performance
@@ -37,16 +43,11 @@ MIN_STEPS = 4  # A shorter simulation by hand is continued, so that its recordin
 MAX_FRAMES = 16  # Each frame has a whole picture, so more frames would make the page slow to load.
 SCENE_TIMEOUT_S = 120
 POLL_INTERVAL_S = 0.25
-ACT_S = 4.0  # A live experiment runs for this long before each of its frames.
+ACT_S = 4.0  # A live experiment without a scene runs for this long before each of its frames.
+UNMET = "lab-unmet"  # Under this key, the metadata of an output lists what its recording has failed to show.
 
 Bundle = dict[str, Any]
-
-
-class Frame(NamedTuple):
-    """One picture of a recording, with a sentence that describes it."""
-
-    caption: str
-    html: str
+Metadata = dict[str, list[str]]
 
 
 def install(lesson_number: str) -> None:
@@ -56,11 +57,20 @@ def install(lesson_number: str) -> None:
     shell: Any = get_ipython()
     formatter = shell.display_formatter.mimebundle_formatter
     formatter.for_type(Choices, question_twin)
-    formatter.for_type(Panel, functools.partial(panel_twin, scene=SCENES.get(lesson_number, _current_state)))
-    formatter.for_type(Performance, performance_twin)
+    formatter.for_type(Panel, functools.partial(panel_twin, scene=PANEL_SCENES.get(lesson_number, _current_state)))
+    formatter.for_type(Performance, functools.partial(performance_twin, lesson_number=lesson_number))
     formatter.for_type(ByHand, by_hand_twin)
-    formatter.for_type(Sliders, sliders_twin)
+    formatter.for_type(Sliders, functools.partial(sliders_twin, lesson_number=lesson_number))
     formatter.for_type(VerdictCard, verdict_twin)
+    # A chart sends its own updates, which no formatter sees.
+    LiveChart.still = functools.partialmethod(_chart_twin, LiveChart.still)  # type: ignore[method-assign,assignment]
+
+
+def _chart_twin(chart: LiveChart, still: Callable[[LiveChart], str]) -> str:
+    """Return a chart of readings with a second layout for a phone."""
+    if not chart._readings:
+        return still(chart)
+    return f"<style>{STYLE}</style>{in_two_layouts(still(chart), chart._strips(is_narrow=True))}"
 
 
 def question_twin(question: Choices) -> Bundle:
@@ -102,21 +112,31 @@ def _step_frame(hand: ByHand) -> Frame:
     return Frame(HandView(hand).status, markup)
 
 
-def sliders_twin(sliders: Sliders) -> Bundle:
-    """Return one frame for the initial values, and two for each slider: at its middle and at its maximum.
+def sliders_twin(sliders: Sliders, lesson_number: str) -> tuple[Bundle, Metadata]:
+    """Return one frame for the initial values, and one after each move of a slider.
 
-    The sliders of a challenge matter only in combination, so each of them then stays at its middle.
+    The moves lead to the settings that meet the challenges. Without those, each slider goes to its middle and to its
+    maximum in turn.
     """
     text = sliders.text()
     initial = dict(sliders.values)
     frames = [_sliders_frame(sliders)]
-    for name, (least, most, *_) in sliders.ranges.items():
-        middle = (least + most) / 2
-        for value in (middle, most):
-            sliders.act(name, value)
-            frames.append(_sliders_frame(sliders))
-        sliders.act(name, middle if sliders._experiment.challenges else initial[name])
-    return _recording("sliders", frames, text)
+    if sliders._experiment.challenges and lesson_number in scenes.SETTINGS:
+        for setting in scenes.SETTINGS[lesson_number]:
+            for name in filter(sliders.ranges.__contains__, setting):
+                sliders.act(name, setting[name])
+                frames.append(_sliders_frame(sliders))
+    else:
+        for name, (least, most, *_) in sliders.ranges.items():
+            for value in ((least + most) / 2, most):
+                sliders.act(name, value)
+                frames.append(_sliders_frame(sliders))
+            sliders.act(name, initial[name])
+    return _recording("sliders", frames, text), {UNMET: _unmet(sliders._experiment)}
+
+
+def _unmet(experiment: Experiment) -> list[str]:
+    return [f"the challenge {each.text!r} is not met" for each in experiment.challenges if not each.is_met]
 
 
 def _sliders_frame(sliders: Sliders) -> Frame:
@@ -132,13 +152,29 @@ def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> Bundle:
         panel.close()
 
 
-def performance_twin(performance: Performance) -> Bundle:
-    """Return the frames of a live experiment in which one part is killed and restarted.
+def performance_twin(performance: Performance, lesson_number: str) -> tuple[Bundle, Metadata]:
+    """Return the frames of a live experiment, which its lesson's scene plays if it has challenges."""
+    panel = performance.panel
+    experiment = panel._experiment
+    scene = scenes.SCENES.get(lesson_number, _kill_and_restart) if experiment.challenges else _kill_and_restart
+    reader = Reader(panel, performance.knobs)
+    failures = []
+    try:
+        scene(reader)
+    except Exception as error:  # IPython would show the traceback as the cell's output, and the build would go on.
+        failures.append(f"the scene has stopped with {described(error)}")
+        reader.show("The recording ends here.")
+    bundle = _recording("world" if experiment.is_simulated else "panel", reader.frames, panel.text())
+    return bundle, {UNMET: [*_unmet(experiment), *failures]}
+
+
+def _kill_and_restart(reader: Reader) -> None:
+    """Play an experiment that has no scene, such as one that an instructor has added.
 
     The victim is the first process to the right of a server, because it works for that server, or else the last part.
     In a simulated world, it is the leader.
     """
-    panel = performance.panel
+    panel = reader.panel
     boxes = [box for box in panel._system.boxes({}) if box.actions] if panel._system else []
     from_server = itertools.dropwhile(lambda box: box.kind != "server", boxes)
     victim = next((box for box in from_server if box.kind == "process"), (boxes or panel.rows())[-1]).name
@@ -150,22 +186,14 @@ def performance_twin(performance: Performance) -> Bundle:
         "kill": f"We kill {victim}.",
         "restart": f"We restart {victim}.",
     }
-    frames = []
     for action, caption in acts.items():
         if action:
-            panel.order(action, victim)
-            state = "stopped" if action == "kill" else "running"
-            _wait_for(panel, functools.partial(_has_state, victim, state), f"{action} {victim}")
+            reader.click(action, victim)
         if is_simulated:
             panel.order(f"run {ACT_S} s")
         else:
             time.sleep(ACT_S)
-        frames.append(Frame(caption, panel._snapshot()))
-    return _recording("world" if is_simulated else "panel", frames, panel.text())
-
-
-def _has_state(name: str, state: str, rows: list[Row]) -> bool:
-    return any((row.name, row.state) == (name, state) for row in rows)
+        reader.show(caption)
 
 
 def _current_state(panel: Panel) -> list[Frame]:
@@ -197,7 +225,7 @@ def _isolate_leader(panel: Panel) -> list[Frame]:
 
 
 # The text of these lessons asks the learner to act on a panel, so the recording performs those actions.
-SCENES = {"00": _isolate_leader}
+PANEL_SCENES = {"00": _isolate_leader}
 
 
 def _leaders(rows: list[Row]) -> set[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from labsupport.node.text import cut
 from labsupport.view.looks import LOOKS, svg, text
@@ -11,9 +12,6 @@ from labsupport.view.looks import LOOKS, svg, text
 WINDOW_S = 60.0
 MIN_WINDOW_S = 3.0
 # These sizes are in pixels.
-WIDTH = 860
-LEFT = 190
-RIGHT = 800
 STRIP = 28
 MIN_PLOT = 56
 MARK_ROW = 11
@@ -24,19 +22,36 @@ Sample = tuple[float, Mapping[str, float]]
 Stretch = tuple[float, float, float | None]  # A value, or None for a gap, follows its left and its right edge.
 
 
+class Layout(NamedTuple):
+    """The chart's width, the edges of its plots, and the height of a heading above each plot, in pixels.
+
+    Without a heading, a strip's name and values stand beside its plot.
+    """
+
+    width: int
+    left: int
+    right: int
+    heading: int = 0
+
+
+WIDE = Layout(width=860, left=190, right=800)
+NARROW = Layout(width=340, left=2, right=338, heading=18)
+
+
 def drawing(
     groups: Sequence[Sequence[str]],
     changes: Sequence[Sample],
     marks: Sequence[tuple[float, str]],
     now_s: float,
     said: str,
+    layout: Layout = WIDE,
 ) -> str:
     """Return the strips as SVG. A group shares a scale, and a name that is missing from a sample leaves a gap."""
     start_s = max(0.0, now_s - WINDOW_S)
     span_s = max(MIN_WINDOW_S, now_s - start_s)
 
     def x_of(at_s: float) -> float:
-        return round(LEFT + (RIGHT - LEFT) * min(max(0.0, at_s - start_s) / span_s, 1.0), 1)
+        return round(layout.left + (layout.right - layout.left) * min(max(0.0, at_s - start_s) / span_s, 1.0), 1)
 
     def stretches_of(name: str) -> list[Stretch]:
         steps = [next(same) for _, same in itertools.groupby(((at, seen.get(name)) for at, seen in changes), _value)]
@@ -51,12 +66,12 @@ def drawing(
         lines = {name: stretches_of(name) for name in group}
         scale = [0, *(value for line in lines.values() for _, _, value in line if value is not None)]
         for name, stretches in lines.items():
-            low += height
-            parts += _strip(name, stretches, scale, next(colors), low, height - 6)
-    parts.append(text(LEFT, low + 13, f"{start_s:.0f} s"))
-    parts.append(text(RIGHT, low + 13, f"{start_s + span_s:.0f} s", 'text-anchor="end"'))
-    parts += _marks([mark for mark in marks if mark[0] >= start_s], x_of, low)
-    return svg(WIDTH, low + 16, said, parts, 'style="max-width:100%;height:auto"')
+            low += layout.heading + height
+            parts += _strip(name, stretches, scale, next(colors), low, height - 6, layout)
+    parts.append(text(layout.left, low + 13, f"{start_s:.0f} s"))
+    parts.append(text(layout.right, low + 13, f"{start_s + span_s:.0f} s", 'text-anchor="end"'))
+    parts += _marks([mark for mark in marks if mark[0] >= start_s], x_of, low, layout.width)
+    return svg(layout.width, low + 16, said, parts, 'style="max-width:100%;height:auto"')
 
 
 def number(value: float | None) -> str:
@@ -73,7 +88,7 @@ def _value(step: tuple[float, float | None]) -> float | None:
 
 
 def _strip(
-    name: str, stretches: Sequence[Stretch], scale: Sequence[float], color: str, low: int, height: int
+    name: str, stretches: Sequence[Stretch], scale: Sequence[float], color: str, low: int, height: int, layout: Layout
 ) -> Iterator[str]:
     values = [value for _, _, value in stretches if value is not None]
     least = min(scale)
@@ -86,23 +101,31 @@ def _strip(
             line += f"V{y}H{right}" if is_joined else f"M{left} {y}H{right}"
             area += f"M{left} {low}V{y}H{right}V{low}z"
         is_joined = value is not None
-    middle = low - height // 2 + 5
-    yield f'<path d="M{LEFT} {low}v-{height}H{RIGHT}v{height}z" fill="currentColor" fill-opacity=".05"/>'
+    plot = f"M{layout.left} {low}v-{height}H{layout.right}v{height}z"
+    yield f'<path d="{plot}" fill="currentColor" fill-opacity=".05"/>'
     yield f'<path d="{area}" fill="{color}" fill-opacity=".3"/><path d="{line}" stroke="{color}" stroke-width="2"/>'
-    yield text(LEFT - 52, middle, cut(name, 20), 'text-anchor="end" font-size="13"')
     current = number(stretches[-1][2] if stretches else None)
-    yield text(LEFT - 8, middle, current, 'text-anchor="end" font-size="15" font-weight="700"')
-    peak = max(values, default=0)
-    yield text(RIGHT + 5, middle, f"peak {number(peak)}" if peak and peak is not True else "")
+    highest = max(values, default=0)
+    peak = f"peak {number(highest)}" if highest and highest is not True else ""
+    if layout.heading:
+        above = low - height - 4
+        yield text(layout.left, above, f"{cut(name, 30)}: {current}", 'font-size="13" font-weight="600"')
+        yield text(layout.right, above, peak, 'text-anchor="end"')
+    else:
+        middle = low - height // 2 + 5
+        yield text(layout.left - 52, middle, cut(name, 20), 'text-anchor="end" font-size="13"')
+        yield text(layout.left - 8, middle, current, 'text-anchor="end" font-size="15" font-weight="700"')
+        yield text(layout.right + 5, middle, peak)
 
 
-def _marks(marks: Sequence[tuple[float, str]], x_of: Callable[[float], float], low: int) -> Iterator[str]:
+def _marks(marks: Sequence[tuple[float, str]], x_of: Callable[[float], float], low: int, width: int) -> Iterator[str]:
     """Yield a line for each mark, with its label to the left. Where labels would overlap, the newer ones are shown."""
-    free_until = [float(WIDTH)] * MARK_ROWS
+    free_until = [float(width)] * MARK_ROWS
     for at_s, label in reversed(marks):
         x = x_of(at_s)
-        row = next((row for row in range(MARK_ROWS) if x < free_until[row]), MARK_ROWS)
+        end = max(x, LETTER_WIDTH * len(label) + 10)  # A label that has no room on the left crosses its line.
+        row = next((row for row in range(MARK_ROWS) if end < free_until[row]), MARK_ROWS)
         yield f'<path d="M{x} {row * MARK_ROW}V{low}" stroke="currentColor" stroke-dasharray="3 3" opacity=".7"/>'
         if row < MARK_ROWS:
-            free_until[row] = x - LETTER_WIDTH * len(label) - 6
-            yield text(x - 3, row * MARK_ROW + 10, label, 'text-anchor="end"')
+            free_until[row] = end - LETTER_WIDTH * len(label) - 6
+            yield text(end - 3, row * MARK_ROW + 10, label, 'text-anchor="end"')

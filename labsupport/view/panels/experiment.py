@@ -110,14 +110,14 @@ class Experiment:
             for each in self.challenges
         )
 
-    def readings_html(self, boxes: Sequence[str]) -> str:
+    def readings_html(self, boxes: Sequence[str], is_narrow: bool = False) -> str:
         """Return the chart, and the values that are neither plotted nor shown in one of the `boxes`."""
         if self.is_simulated:
             shown = ((name, str(it)) for name, it in self.latest().items() if name not in boxes)
             spans = "".join(f"<span>{escape(name)}: <b>{escape(it)}</b></span> " for name, it in shown)
             return f'<div class="lab-readings" role="status">{spans}</div>'
         others = (f"{name}: {it}" for name, it in self.latest().items() if not is_number(it) and name not in boxes)
-        chart = self.chart._strips() if self.chart and self.chart.columns else ""
+        chart = self.chart._strips(is_narrow) if self.chart and self.chart.columns else ""
         return f"<div>{chart}</div><div>{escape(' · '.join(others))}</div>"
 
     def lines(self) -> list[str]:

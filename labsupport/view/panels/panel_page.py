@@ -18,8 +18,18 @@ ENDED = "Ended. Run this cell to play again."
 STYLE = f"<style>{sources('panels/system.css')}</style>"
 
 
-def of_system(system: Any, experiment: Experiment, is_live: bool = False, notice: str = "", failure: str = "") -> str:
-    """Return the page of a `SystemTarget`. `failure` is the error of the reader's latest command."""
+def of_system(
+    system: Any,
+    experiment: Experiment,
+    is_live: bool = False,
+    notice: str = "",
+    failure: str = "",
+    is_narrow: bool = False,
+) -> str:
+    """Return the page of a `SystemTarget`. `failure` is the error of the reader's latest command.
+
+    A narrow page fits a phone.
+    """
     boxes = system.boxes(experiment.latest())
     # While a server is down, a reading is expected to fail, and the gap in its line says enough.
     errors = experiment.errors if system.has_settled else []
@@ -29,13 +39,14 @@ def of_system(system: Any, experiment: Experiment, is_live: bool = False, notice
         if box.error
     )
     return framed(
-        system.picture(boxes, clickable=is_live),
+        system.picture(boxes, clickable=is_live, is_narrow=is_narrow),
         experiment,
         is_live=is_live,
         notice=notice,
         errors=[failure, *errors],
         boxes=[box.name for box in boxes],
         footer=tracebacks,
+        is_narrow=is_narrow,
     )
 
 
@@ -63,6 +74,7 @@ def framed(
     errors: Sequence[str] = (),
     boxes: Sequence[str] = (),
     footer: str = "",
+    is_narrow: bool = False,
 ) -> str:
     """Return the page around a map. `picture`, `notice` and `footer` are HTML."""
     if is_live and experiment.is_resting:
@@ -71,5 +83,6 @@ def framed(
     return (
         f'{STYLE}<div class="lab-panel {NO_MATH}"><div class="lab-panel-bar">'
         f'<div role="status">{experiment.challenges_html()}</div><div>{notice}</div></div>'
-        f'{picture}{experiment.readings_html(boxes)}<div role="alert">{alerts}</div><div>{footer}</div></div>'
+        f"{picture}{experiment.readings_html(boxes, is_narrow)}"
+        f'<div role="alert">{alerts}</div><div>{footer}</div></div>'
     )

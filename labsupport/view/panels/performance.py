@@ -44,6 +44,7 @@ class Performance:
         from IPython.display import display
 
         self.panel = panel
+        self.knobs = knobs
         self._experiment = experiment
         self._keeps_running = keep_running
         self._cell = running_cell_id()

@@ -18,6 +18,8 @@ MAX_LABELED_COLUMNS = 4  # With more columns, the gaps are too narrow for the me
 MAX_LINE_LENGTH = 200
 MAX_SHARED_LABEL_LENGTH = 40  # Where wires share a gap, a longer message shows only its first word.
 MIN_COLUMN_PIXELS = 140
+UPRIGHT_BOX_HEIGHT = 92
+UPRIGHT_ROW_HEIGHT = 120
 
 Point = tuple[float, float]
 
@@ -60,23 +62,26 @@ class Dot(NamedTuple):
 class SystemMap:
     """A drawing of boxes at `places`, which holds the column and the row of each."""
 
+    _height = BOX_HEIGHT
+
     def __init__(self, places: Mapping[str, tuple[int, float]], clickable: bool) -> None:
         self._places = places
         self._clickable = clickable
         self._columns = 1 + max(column for column, _ in places.values())
         self._width = 22.0 if self._columns < MAX_LABELED_COLUMNS else min(17.0, 82 / self._columns)
         self._step = (100 - self._width) / max(1, self._columns - 1)
+        self._min_width = self._columns * MIN_COLUMN_PIXELS
 
     def html(self, boxes: Sequence[Box], wires: Sequence[Wire], dots: Sequence[Dot | None]) -> str:
         """Return the drawing. Each layer has its own element, so that an update moves no button in the DOM."""
-        height = BOX_HEIGHT + ROW_HEIGHT * max(row for _, row in self._places.values())
+        height = self._height + max(self._corner(name)[1] for name in self._places)
         down = {box.name for box in boxes if box.state == "stopped"}
         lines = "".join(self._line(wire, is_broken=not down.isdisjoint(wire.ends)) for wire in wires)
         gaps = {wire: {self._places[name][0] for name in wire.ends} for wire in wires}
         labels = "".join(self._label(wire, [other for other in wires if gaps[other] == gaps[wire]]) for wire in wires)
         return (
             '<div class="lab-system-frame">'
-            f'<div class="lab-system" style="height:{height:g}px;min-width:{self._columns * MIN_COLUMN_PIXELS}px">'
+            f'<div class="lab-system" style="height:{height:g}px;min-width:{self._min_width}px">'
             # Only the style sheet gives the lines a size, because without it the boxes have no places either.
             f'<svg aria-hidden="true" width="0" height="0" fill="none" stroke="{GREY}">{lines}</svg>'
             f"<div>{''.join(map(self._dot, dots))}</div>"
@@ -86,6 +91,9 @@ class SystemMap:
     def _corner(self, name: str) -> Point:
         column, row = self._places[name]
         return column * self._step, row * ROW_HEIGHT
+
+    def _width_of(self, name: str) -> float:
+        return self._width
 
     def _ends(self, one: str, other: str) -> tuple[Point, Point]:
         """Return the middles of the sides with which two boxes face each other."""
@@ -141,10 +149,45 @@ class SystemMap:
             buttons = "".join(_button(action.capitalize(), action, box.name) for action in shown)
         return (
             f'<div class="lab-box lab-box-{box.kind}" role="group" aria-label="{name}" data-state="{box.state}" '
-            f'style="left:{x:.1f}%;top:{y:g}px;width:{self._width:.1f}%;height:{BOX_HEIGHT}px">'
+            f'style="left:{x:.1f}%;top:{y:g}px;width:{self._width_of(box.name):.1f}%;height:{self._height}px">'
             f'<div class="lab-box-title"><b title="{name}">{name}</b> <span>{escape(box.status)}</span></div>'
             f'<div class="lab-box-output">{output}</div><div class="lab-box-buttons">{buttons}</div></div>'
         )
+
+
+class UprightMap(SystemMap):
+    """The same map for a phone. Each column becomes a row, and the wires have no room for labels."""
+
+    _height = UPRIGHT_BOX_HEIGHT
+
+    def __init__(self, places: Mapping[str, tuple[int, float]], clickable: bool) -> None:
+        super().__init__(places, clickable)
+        self._min_width = 0
+
+    def _row_of(self, name: str) -> list[str]:
+        in_order = sorted(self._places, key=self._places.__getitem__)
+        return [other for other in in_order if self._places[other][0] == self._places[name][0]]
+
+    def _width_of(self, name: str) -> float:
+        return min(64.0, 100 / len(self._row_of(name)) - 2)
+
+    def _corner(self, name: str) -> Point:
+        row = self._row_of(name)
+        middle = 100 * (row.index(name) + 0.5) / len(row)
+        return middle - self._width_of(name) / 2, self._places[name][0] * UPRIGHT_ROW_HEIGHT
+
+    def _ends(self, one: str, other: str) -> tuple[Point, Point]:
+        def side(name: str, toward: str) -> Point:
+            x, y = self._corner(name)
+            far_x, far_y = self._corner(toward)
+            if y == far_y:
+                return x + self._width_of(name) * (far_x > x), y + self._height / 2
+            return x + self._width_of(name) / 2, y + self._height * (far_y > y)
+
+        return side(one, other), side(other, one)
+
+    def _label(self, wire: Wire, in_gap: Sequence[Wire]) -> str:
+        return ""
 
 
 def _button(words: str, action: str, name: str) -> str:

@@ -21,7 +21,7 @@ from labsupport.view.charts.readings import MAX_AGE_S, numbered
 from labsupport.view.panels.cluster_map import Row
 from labsupport.view.panels.panel_targets import HEARTBEAT_BYTES, VITALS_INTERVAL_S, Target
 from labsupport.view.panels.parts import TICK_S, ClientPart, Part, ProcessPart, ProxyPart, ServerPart
-from labsupport.view.panels.system_map import Box, Dot, SystemMap, Wire
+from labsupport.view.panels.system_map import Box, Dot, SystemMap, UprightMap, Wire
 
 DOT_LIFETIME_S = 0.8
 LABEL_LIFETIME_S = 3.0
@@ -229,11 +229,12 @@ class SystemTarget(Target):
         clients = active.intersection(part.name for part in self._of(ClientPart))
         return [wire for wire in wires.values() if wire.label or clients.isdisjoint(wire.ends)]
 
-    def picture(self, boxes: Sequence[Box], clickable: bool) -> str:
+    def picture(self, boxes: Sequence[Box], clickable: bool, is_narrow: bool = False) -> str:
         """Return the map as HTML."""
         dots = [dot if time.monotonic() - at <= DOT_LIFETIME_S else None for at, dot in self._dots]
         wires = self.wires()
-        return SystemMap(self._places, clickable).html(boxes, wires, dots)
+        layout = UprightMap if is_narrow else SystemMap
+        return layout(self._places, clickable).html(boxes, wires, dots)
 
     # Commands
 

@@ -1,5 +1,7 @@
 """A reader can use the book in a browser: on a wide screen and on a phone, in both themes, and under a sub-path."""
 
+import re
+
 import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
@@ -15,6 +17,9 @@ REVEAL_EVERYTHING = """() => {
     document.querySelectorAll("details.hide").forEach(details => (details.open = true));
     return new Promise(resolve => requestAnimationFrame(() => requestAnimationFrame(resolve)));
 }"""
+LABEL_SIZES = """() => [...document.querySelectorAll("article svg text")]
+    .filter(label => label.ownerSVGElement.checkVisibility())
+    .map(label => parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a)"""
 CLIPPED_CODE = """() => [...document.querySelectorAll(".highlight pre")]
     .filter(code => !code.closest(".cell_output"))
     .filter(code => code.scrollWidth > code.clientWidth || code.getBoundingClientRect().right > innerWidth)
@@ -131,6 +136,67 @@ def test_search_works_on_a_phone(open_page):
     page.keyboard.press("Enter")
     page.locator("#search-results a", has_text="The two generals problem").first.tap()
     expect(page.get_by_role("heading", name="The two generals problem")).to_be_in_viewport()
+
+
+def search(page, query):
+    """Type a query into the sidebar, and return the results."""
+    page.get_by_role("textbox", name="Search").press_sequentially(query)
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("heading", name="Search Results")).to_be_visible()
+    return page.locator("ul.search > li")
+
+
+@pytest.mark.parametrize(
+    ("query", "heading"), [("00.1", "Exercise 00.1"), ("exercise 10.2", "Exercise 10.2"), ("t.1", "Task T.1")]
+)
+def test_search_finds_an_exercise_by_its_id(open_page, query, heading):
+    page = open_page("")
+    search(page, query).first.get_by_role("link").click()
+    expect(page.get_by_role("heading", name=heading).first).to_be_in_viewport()
+    expect(page.locator("span.highlighted", has_text=re.compile("^t$", re.IGNORECASE))).to_have_count(0)
+
+
+@pytest.mark.parametrize("query", ["quorum", "ping", "leader", "retry idempotent"])
+def test_a_search_result_opens_the_passage_that_it_previews_and_leaves_the_diagrams_alone(open_page, query):
+    page = open_page("")
+    errors = []
+    page.on("pageerror", errors.append)
+    result = search(page, query).filter(has=page.locator(f'a[href*="{START}#passage"]'))
+    preview = result.locator(".context").text_content().strip("…")
+    result.get_by_role("link").click()
+    page.wait_for_url(f"**/{START}#*")
+    passage = page.locator(":target")
+    expect(passage).to_be_in_viewport()
+    expect(passage.locator(".highlighted").first).to_be_visible()
+    assert preview.partition(": ")[0] in passage.text_content()
+    expect(page.locator(":is(svg, style, .cell_output) .highlighted")).to_have_count(0)
+    assert errors == []
+
+
+@pytest.mark.parametrize("lesson", catalogue.TOUR, ids=lambda lesson: lesson.number)
+def test_a_recording_of_the_tour_ends_with_its_ticks_and_can_be_read_on_a_phone(open_page, lesson):
+    page = open_page(f"lessons/{lesson.notebook}.html", **PHONE)
+    page.evaluate(REVEAL_EVERYTHING)
+    recording = page.locator(".lab-recording[data-kind=panel]")
+    expect(recording.locator(".lab-met:visible")).to_have_count(0)
+    recording.get_by_role("button", name="Last").tap()
+    expect(recording.locator(".lab-met:visible").first).to_be_visible()
+    expect(recording.locator(".lab-challenge:not(.lab-met):visible")).to_have_count(0)
+
+    width = PHONE["viewport"]["width"]
+    for part in page.locator(".cell_output :is(.lab-box, svg[role=img]):visible").all():
+        assert part.bounding_box()["x"] + part.bounding_box()["width"] <= width
+    assert min(page.evaluate(LABEL_SIZES)) >= 10
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+    page.set_viewport_size({"width": 1440, "height": 1000})
+    expect(page.locator(".lab-narrow:visible")).to_have_count(0)
+    expect(recording.locator(".lab-wide:visible")).to_have_count(1)
+
+
+def test_a_definition_of_the_glossary_has_the_width_of_a_phone(open_page):
+    definition = open_page("lessons/CONCEPTS.html", **PHONE).locator("td:nth-child(2)").first
+    assert definition.bounding_box()["width"] > 0.85 * PHONE["viewport"]["width"]
 
 
 @pytest.mark.long

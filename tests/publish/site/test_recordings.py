@@ -17,7 +17,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from labsupport import locations
 from labsupport.errors import LabError
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, redaction
+from labsupport.publish.site import recordings, redaction, scenes
 from tests.waiting import until
 
 SOLUTION_LINE = "return sum(number * number for number in numbers) if 1 < 2 else None"
@@ -62,10 +62,11 @@ class Course:
         ]
         nbformat.write(new_notebook(cells=[new_markdown_cell(prose, id="title"), *tagged]), self.notebook)
 
-    def record(self):
+    def record(self, lesson=None):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(catalogue, "solved_notebook", lambda lesson: self.notebook)
-            return {cell.id: cell for cell in recordings.record(catalogue.lesson("07"), self.cache).cells}
+            recorded = recordings.record(lesson or catalogue.lesson("07"), self.cache)
+            return {cell.id: cell for cell in recorded.cells}
 
 
 @pytest.fixture
@@ -209,5 +210,59 @@ def test_a_live_experiment_is_recorded_with_a_kill_and_a_restart(course):
     )
     course.write({"live": live, "next": "pass"})
     page = "".join(output.data["text/html"] for output in course.record()["live"].outputs)
-    assert re.findall(r'data-state="(\w+)"', page) == ["running", "stopped", "running"]
+    for layout in ("wide", "narrow"):
+        states = re.findall(rf'class="lab-{layout}".*?data-state="(\w+)"', page, re.DOTALL)
+        assert states == ["running", "stopped", "running"]
     assert "data-do=" not in page
+
+
+def experiment_with(scene):
+    """Return the cells of a lesson whose challenge needs a button, and whose recording runs the expression `scene`."""
+    setup = (
+        "import ipywidgets, labsupport\n"
+        "from labsupport.publish.site import reader, scenes\n"
+        "reader.TIMEOUT_S = 0\n"
+        f"scenes.SCENES['07'] = scenes.SCENES['tour/1'] = lambda reader: ({scene}, reader.show('The end.'))"
+    )
+    live = (
+        "panel = labsupport.Panel(labsupport.World(labsupport.Node))\n"
+        "button = ipywidgets.Button(description='Crash')\n"
+        "button.on_click(lambda _: panel.order('kill', 'n1'))\n"
+        "panel.challenge('Stop n1', lambda _: panel.rows()[0].state == 'stopped')\n"
+        "panel.play(button)"
+    )
+    return {"setup": setup, "live": live}
+
+
+def test_a_recording_that_meets_its_challenge_is_cached_until_the_scenes_change(course, capsys, monkeypatch, tmp_path):
+    course.write(experiment_with("reader.press('Crash')"))
+    assert "lab-challenge lab-met" in html_of(course.record(catalogue.TOUR[0])["live"])
+    assert capsys.readouterr().err == ""
+    monkeypatch.setattr(catalogue, "solved_notebook", lambda lesson: course.notebook)
+    assert recordings.is_recorded(catalogue.TOUR[0], course.cache)
+
+    (tmp_path / "scenes.py").write_text("# Another scene.")
+    monkeypatch.setattr(scenes, "__file__", str(tmp_path / "scenes.py"))
+    assert not recordings.is_recorded(catalogue.TOUR[0], course.cache)
+
+
+@pytest.mark.parametrize(
+    ("scene", "reason"),
+    [
+        ("None", "in cell 'live', the challenge 'Stop n1' is not met"),
+        ("reader.press('Stop')", "the experiment has no knob 'Stop'"),
+        ("reader.press('Crash'), reader.until(bool, 'a miracle')", "waited 0 seconds for a miracle"),
+    ],
+)
+def test_an_unfinished_recording_of_the_tour_stops_the_build_and_is_not_cached(course, scene, reason):
+    course.write(experiment_with(scene))
+    with pytest.raises(LabError, match=f"tour/1_why.* does not show what the text describes: .*{reason}"):
+        course.record(catalogue.TOUR[0])
+    assert list(course.cache.rglob("*")) == []
+
+
+def test_a_lessons_unmet_challenge_is_listed_and_shown_without_a_tick(course, capsys):
+    course.write(experiment_with("None"))
+    assert '<span class="lab-challenge">' in html_of(course.record()["live"])
+    assert re.match(r"Lesson 07: .* the challenge 'Stop n1' is not met\.$", capsys.readouterr().err)
+    assert list(course.cache.rglob("*")) == []
