@@ -18,7 +18,6 @@ from html import escape
 from pathlib import Path
 from typing import Any
 
-from labsupport.errors import ServiceError
 from labsupport.publish.site import scenes
 from labsupport.publish.site.reader import Frame, Reader, in_two_layouts
 from labsupport.sim.autoplay import next_choice
@@ -40,7 +39,7 @@ PLAYER = Path(__file__).with_suffix(".js").read_text("utf-8")
 STYLE_ELEMENT = re.compile(r"<style>.*?</style>", re.DOTALL)
 
 MIN_STEPS = 4  # A shorter simulation by hand is continued, so that its recording has something to show.
-MAX_FRAMES = 16  # Each frame has a whole picture, so more frames would make the page slow to load.
+MAX_FRAMES = 12  # Each frame has a whole picture, so more frames would make the page slow to load.
 SCENE_TIMEOUT_S = 120
 POLL_INTERVAL_S = 0.25
 ACT_S = 4.0  # A live experiment without a scene runs for this long before each of its frames.
@@ -143,11 +142,13 @@ def _sliders_frame(sliders: Sliders) -> Frame:
     return Frame(sliders.summary, sliders._page())
 
 
-def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> Bundle:
+def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> tuple[Bundle, Metadata]:
     """Return the frames that `scene` captures from a panel."""
     text = panel.text()
     try:
-        return _recording("panel", scene(panel), text)
+        return _recording("panel", scene(panel), text), {}
+    except TimeoutError as error:
+        return _recording("panel", _current_state(panel), text), {UNMET: [str(error)]}
     finally:
         panel.close()
 
@@ -237,11 +238,7 @@ def _wait_for(panel: Panel, condition: Callable[[list[Row]], bool], goal: str) -
     deadline = time.monotonic() + SCENE_TIMEOUT_S
     while not condition(rows := panel.rows()):
         if time.monotonic() > deadline:
-            raise ServiceError(
-                f"The nodes of {panel.title} did not {goal} within {SCENE_TIMEOUT_S} seconds.",
-                cause="the machine is overloaded",
-                do="build the site again",
-            )
+            raise TimeoutError(f"the nodes of {panel.title} did not {goal} within {SCENE_TIMEOUT_S} seconds")
         time.sleep(POLL_INTERVAL_S)
     return rows
 

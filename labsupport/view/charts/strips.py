@@ -35,7 +35,7 @@ class Layout(NamedTuple):
 
 
 WIDE = Layout(width=860, left=190, right=800)
-NARROW = Layout(width=340, left=2, right=338, heading=18)
+NARROW = Layout(width=320, left=2, right=318, heading=18)
 
 
 def drawing(

@@ -160,7 +160,7 @@ def test_search_finds_an_exercise_by_its_id(open_page, query, heading):
 def test_a_search_result_opens_the_passage_that_it_previews_and_leaves_the_diagrams_alone(open_page, query):
     page = open_page("")
     errors = []
-    page.on("pageerror", errors.append)
+    page.on("pageerror", lambda error: errors.append(error.message))
     result = search(page, query).filter(has=page.locator(f'a[href*="{START}#passage"]'))
     preview = result.locator(".context").text_content().strip("…")
     result.get_by_role("link").click()
