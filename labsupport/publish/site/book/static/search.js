@@ -4,6 +4,7 @@
   const EXERCISE_ID = /\b(?:\d\d|t)\.\d+\b/i;
   const EXERCISE_SCORE = 100; // Sphinx gives a matching title 15.
   const PREVIEW_LENGTH = 240;
+  const HIGHLIGHTED_KEY = "sphinx_highlight_terms";
   const HEADING = "h1, h2, h3, h4";
 
   // Outputs and diagrams have no passages. Sphinx's highlighting would damage their drawings and style sheets.
@@ -13,6 +14,9 @@
   }
 
   // ------------------------------------------------------------------------------------------------ the search page
+
+  // Return what the forms of each word share. The stem of "retry" is "retri", and that of "hoping" is "hope".
+  const beginningsOf = stems => [...stems].map(stem => stem.replace(/(?<=...)[ie]$/, ""));
 
   function exercisesWith(id) {
     const { alltitles, docnames, filenames, titles } = Search._index;
@@ -36,9 +40,7 @@
     const page = new DOMParser().parseFromString(html, "text/html");
     page.querySelectorAll(".headerlink").forEach(link => link.remove());
     const passages = passagesOf(page);
-    // The stem of "retry" is "retri", and that of "hoping" is "hope".
-    const beginnings = [...stems].map(stem => stem.replace(/(?<=...)[ie]$/, ""));
-    const patterns = beginnings.map(beginning => new RegExp(`(?<![a-z])${beginning}`, "i"));
+    const patterns = beginningsOf(stems).map(beginning => new RegExp(`(?<![a-z])${beginning}`, "i"));
     const index = bestPassage(passages, patterns);
     // A heading says too little by itself.
     const shown = passages.slice(index, index + (passages[index].matches(HEADING) ? 2 : 1));
@@ -59,8 +61,13 @@
   document.addEventListener("DOMContentLoaded", () => {
     if (typeof Search === "undefined") return;
     const { _parseQuery, _performSearch, makeSearchSummary } = Search;
-    // Sphinx would split "T.1" into a number, which it ignores, and a letter, which it highlights everywhere.
-    Search._parseQuery = query => [query, ..._parseQuery(query.replace(EXERCISE_ID, "")).slice(1)];
+    Search._parseQuery = query => {
+      // Sphinx would split "T.1" into a number, which it ignores, and a letter, which it highlights everywhere.
+      const [, stems, excluded, words, objects] = _parseQuery(query.replace(EXERCISE_ID, ""));
+      const highlighted = new Set([...words, ...beginningsOf(stems)]);
+      localStorage.setItem(HIGHLIGHTED_KEY, [...highlighted].join(" "));
+      return [query, stems, excluded, highlighted, objects];
+    };
     Search._performSearch = (query, ...terms) => {
       const exercises = exercisesWith(query.match(EXERCISE_ID)?.[0].toLowerCase() ?? "");
       return exercises.length ? exercises : _performSearch(query, ...terms);
@@ -80,8 +87,8 @@
   }
 
   SphinxHighlight.highlightSearchWords = () => {
-    const terms = localStorage.getItem("sphinx_highlight_terms")?.match(/\S+/g) ?? [];
-    localStorage.removeItem("sphinx_highlight_terms");
+    const terms = localStorage.getItem(HIGHLIGHTED_KEY)?.match(/\S+/g) ?? [];
+    localStorage.removeItem(HIGHLIGHTED_KEY);
     for (const term of terms) passages.forEach(passage => _highlightText(passage, term, "highlighted"));
   };
 })();
