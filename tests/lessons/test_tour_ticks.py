@@ -32,6 +32,7 @@ def play(number, attempt, cells=("live",), before=""):
         (5, tour_attempts.a_short_lease_gives_two_leaders_but_a_pause_does_not_count),
         (6, tour_attempts.only_two_of_the_four_crashes_harm_a_card),
         (7, tour_attempts.a_crash_counts_only_while_the_worker_has_an_order),
+        (7, tour_attempts.a_readers_repeated_order_counts_but_a_mistyped_one_does_not),
     ],
 )
 def test_an_experiment_shows_what_came_true(number, attempt):

@@ -6,6 +6,8 @@ Each one first comes close and must earn nothing, and then meets the challenge i
 import asyncio
 import threading
 
+import pytest
+
 from tests.waiting import until
 
 # The cells that each live cell of the tour builds on.
@@ -234,3 +236,15 @@ def a_redelivery_earns_nothing(panel, worker, **_):
     until(lambda: worker.output.count("saved") >= 3, "some finished orders")
     crash_until_redelivery(panel, worker)
     expect_ticks(panel, False)
+
+
+def a_readers_repeated_order_counts_but_a_mistyped_one_does_not(panel, order_card, audit, store, **_):
+    with pytest.raises(TypeError):
+        order_card(1, "Ada")
+    with pytest.raises(TypeError):
+        order_card("my-order", 1)
+    order_card("my-order", "Ada")
+    until(lambda: "Hello, Ada" in store.lrange("cards", 0, -1))
+    assert audit()["duplicates"] == 0
+    order_card("my-order", "Ada")
+    expect_ticks(panel, True)
