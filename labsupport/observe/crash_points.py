@@ -287,10 +287,15 @@ class Sweep:
         return crashes
 
     def _limits(self, crashes: Crashes, plan: Plan, effects: Effects, untried: int) -> Iterator[str]:
+        option = "idle_s" if self.idle_s else "recovery_s"
         waiting = [run for run in crashes.runs if run._may_be_waiting and not run._is_acknowledged]
         if any(run.waited_s for run in waiting):
-            option = "idle_s" if self.idle_s else "recovery_s"
             yield f"A job with a longer lease or timeout may still run later. To wait for it, raise {option}."
+        elif any(run.waited_s and run._may_be_waiting for run in crashes.runs):
+            yield (
+                f"The broker does not redeliver an acknowledged job. A longer {option} helps only if "
+                f"{self.name} stores the job elsewhere, and resumes it later."
+            )
         elif waiting and any(EXPIRY.search(step.arrival) for step in plan.job):
             yield "The sweep restarts a program only once, so it may have exited before a lease expired."
         if crashes.verdict == "passed":
@@ -502,7 +507,7 @@ class Sweep:
                     last.until_recovered(is_patient)
                     children = [*children, *last.life.children]
                     error = last.life.error
-                    if not error:
+                    if plan.has_acks and not error:
                         last.require_redelivery()
                 is_final = not self.restart or last.is_final
                 moment = moment_of(crash, tap.steps, point.when)

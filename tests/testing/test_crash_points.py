@@ -121,7 +121,8 @@ def test_a_failing_sweep_explains_its_first_fault(fault_lab):
 
     command = ["python", "-c", SKIPS_ITS_RETRY, broker.url, server.url]
     crashes = fault_lab.crash_at_every_message(command, setup=setup, result=lambda: store.get("total"), recovery_s=2)
-    assert "acknowledged" in repr(crashes.faults) and "recovery_s" not in repr(crashes)
+    assert "acknowledged" in repr(crashes.faults) and "raise recovery_s" not in repr(crashes)
+    assert "does not redeliver an acknowledged job" in repr(crashes)
     sections = dict(fault_lab._logs().values())
     assert list(sections) == ["Captured crash points", "Captured first fault"]
     text = sections["Captured first fault"]

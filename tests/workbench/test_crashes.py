@@ -3,6 +3,7 @@
 import _socket
 import asyncio
 import collections
+import contextlib
 import functools
 import json
 import re
@@ -379,7 +380,7 @@ def jetstream_sweep(nats_server, server, store):
     """Return a function that sweeps an idempotent worker, and returns the results with the worker's deliveries."""
     stream = f"jobs-{uuid.uuid4().hex}"
 
-    def sweep(subscription="durable", **config):
+    def sweep(subscription="durable", exits=False, **config):
         async def setup():
             store.delete("total")
             async with await nats.connect(nats_server.url) as nc:
@@ -397,12 +398,14 @@ def jetstream_sweep(nats_server, server, store):
             else:
                 durable = "billing" if subscription == "durable" else None
                 jobs = await js.pull_subscribe(stream, durable, stream, nats.js.api.ConsumerConfig(**config))
-            while True:
-                for message in await jobs.fetch(timeout=600):
+            with contextlib.suppress(nats.errors.TimeoutError):
+                while True:
+                    (message,) = await jobs.fetch(timeout=1.5 if exits else 600)
                     client.pipeline().set("total", message.data).rpush(
                         "tries", message.metadata.num_delivered
                     ).execute()
-                    await message.ack()
+                    if config.get("ack_policy") != "none":
+                        await message.ack()
 
         crashes = crash_at_every_message(worker, setup=setup, result=lambda: store.get("total"), recovery_s=2)
         return crashes, set(store.lrange("tries", 0, -1))
@@ -441,6 +444,26 @@ def test_a_safe_jetstream_worker_is_never_called_faulty(jetstream_sweep, subscri
     assert ("ack_wait" in repr(crashes)) == (verdict == "inconclusive")
 
 
+@pytest.mark.long
+def test_a_worker_that_exits_before_the_redelivery_has_not_lost_its_job(jetstream_sweep):
+    crashes, _ = jetstream_sweep(exits=True, ack_wait=100)
+    assert crashes.verdict == "inconclusive" and "exited before JetStream" in repr(crashes)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"exits": True, "ack_wait": 100, "max_deliver": 1},
+        {"ack_wait": 3600, "max_deliver": 1},
+        {"subscription": "bound", "ack_policy": "none"},
+    ],
+)
+def test_a_job_that_jetstream_never_redelivers_is_lost(jetstream_sweep, options):
+    crashes, _ = jetstream_sweep(**options)
+    assert crashes.verdict == "failed", crashes
+
+
 def test_only_an_unanswered_join_waits_for_kafkas_session_timeout():
     text = "JoinGroup group=billing session.timeout.ms=600000 max.poll.interval.ms=900000"
     request = WireEvent("worker", "other", True, "JoinGroup", caption=Caption("JoinGroup", text))
@@ -463,6 +486,23 @@ def test_a_job_that_was_published_again_for_a_retry_may_still_be_waiting(broker,
 
     crashes = crash_at_every_message(worker, **one_job, recovery_s=2, max_crashes=1)
     assert "raise recovery_s" in repr(crashes) and "acknowledged" not in repr(crashes)
+
+
+@pytest.mark.long
+def test_an_acknowledged_job_may_be_waiting_in_the_programs_own_store(broker, server, one_job):
+    def worker():
+        store = redis.Redis.from_url(server.url)
+        channel = pika.BlockingConnection(pika.URLParameters(broker.url)).channel()
+        for method, _, body in channel.consume("jobs", inactivity_timeout=0.5):
+            if method:
+                store.pipeline().set("inbox", body).set("lease", 1, ex=600).execute()
+                channel.basic_ack(method.delivery_tag)
+                time.sleep(0.1)
+            if method or (store.exists("inbox") and store.set("lease", 1, nx=True, ex=600)):
+                store.pipeline().set("total", 5).delete("inbox").execute()
+
+    crashes = crash_at_every_message(worker, **one_job, recovery_s=2)
+    assert "acknowledged, and not recovered" in repr(crashes) and "longer recovery_s" in repr(crashes)
 
 
 def fail_like_grpc():

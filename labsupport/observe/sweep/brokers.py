@@ -67,6 +67,7 @@ def redelivery_delays(messages: Sequence[WireEvent], before: int | None = None) 
     """Return JetStream's delay for each unacknowledged message, or for those last delivered `before` an index."""
     deliveries = {}  # For each unacknowledged message, this holds its last delivery's index, consumer and number.
     schedules: dict[tuple[str, str], list[Delay]] = {}
+    max_deliveries: dict[tuple[str, str], int] = {}
     for index, event in enumerate(messages):
         if event.reply.startswith("$JS.ACK."):
             tokens = event.reply.split(".")
@@ -79,10 +80,12 @@ def redelivery_delays(messages: Sequence[WireEvent], before: int | None = None) 
             with contextlib.suppress(ValueError, LookupError, TypeError):  # It may be a program's own payload.
                 info = json.loads(event.bodies[0])
                 schedules[info["stream_name"], info["name"]] = _schedule(info["name"], info["config"])
+                max_deliveries[info["stream_name"], info["name"]] = info["config"]["max_deliver"]
     delays = []
     for (stream, _), (index, consumer, count) in deliveries.items():
         assumed = Delay(DEFAULT_ACK_WAIT_S, f"the ack_wait of the JetStream consumer {consumer}", is_assumed=True)
-        if before is None or index < before:
+        is_last_delivery = count == max_deliveries.get((stream, consumer))
+        if not is_last_delivery and (before is None or index < before):
             delays += schedules.get((stream, consumer), [assumed])[:count][-1:]
     return delays
 

@@ -210,11 +210,13 @@ class Follower:
         self._read()
 
     def require_redelivery(self) -> None:
-        """Raise `Withheld` if a restart has ended without the crashed process's job, which may still come."""
+        """Raise `NoResult` if a restart has ended without the crashed process's job, which may still come."""
         delays = brokers.redelivery_delays(list(self._tap.shown), before=self._first_message)
         self._accept(delays)
         for delay in delays:
-            if delay.is_assumed and self.waited_s:
+            if not self.waited_s:
+                raise NoResult(f"{self._rules.name} exited before JetStream had redelivered the job")
+            if delay.is_assumed:
                 raise Withheld(
                     f"the job was not redelivered within {self.waited_s:g} s, and {delay.setting} may be longer"
                 )
