@@ -132,6 +132,7 @@ class SystemMap:
         one, other = (self._places[name][0] for name in wire.ends)
         is_free = abs(one - other) == 1 and all(each.is_cut is None for each in in_gap)
         label = escape(text) if self._columns <= MAX_LABELED_COLUMNS and is_free else ""
+        label = label.replace("(", "(<wbr>")  # A long call then breaks before its arguments, and not inside a word.
         title = escape(whole) if label else ""
         look = "lab-message" if y1 == y2 else "lab-message lab-slanted"
         return f'<span class="{look}" style="{style};max-width:{abs(x2 - x1):.1f}%" title="{title}">{label}</span>'
