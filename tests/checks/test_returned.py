@@ -157,3 +157,14 @@ def test_the_check_compares_json_and_shows_python():
     result = {1: ("a",)}
     returned = reports.decode(reports.encode(reports.Result(capture(result)))).value
     assert (returned.value, str(returned)) == (json.loads(json.dumps(result)), repr(result))
+
+
+@pytest.mark.long
+def test_a_returned_event_that_exceeds_the_clients_limit_is_named(judge):
+    exercise = catalogue.find("05.1")
+    right = (judging.TESTS / "right_answers" / "05.1" / "strike_out_failures.py").read_text()
+    answer = answer_with(
+        exercise, right.replace("KafkaException:\n            failed.add(number)", "KafkaException: pass")
+    )
+    verdict = once_known(lambda: judge.verdict(exercise, answer, seed=1, only=["an event is too large for the client"]))
+    assert verdict.outcome is Outcome.FAIL and "returned the oversized event as stored" in verdict.summary

@@ -4,6 +4,7 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.observe.record.text import START
+from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 
@@ -38,3 +39,19 @@ def test_a_needless_take_is_marked_and_not_the_error_that_follows_it(judge):
 def test_an_early_timeout_cites_the_requirement_on_timeouts(judge):
     verdict = verdict_on(judge, "03.3", "unnamed-whole_seconds")
     assert verdict.requirement.startswith("If no reply arrives within `timeout_s` seconds")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("name", "code"), [("crash_counted_as_ok", "StatusCode.OK"), ("unnamed-records_the_name", "'OK'")]
+)
+def test_a_recorded_code_is_shown_as_it_was_passed(name, code, judge):
+    verdict = verdict_on(judge, "02.2", name)
+    [marked] = [line for line in verdict.evidence if "<--" in line]
+    assert "record(" in marked and f"', {code})" in marked
+
+
+@pytest.mark.long
+def test_a_mirrors_table_is_shown_as_it_is(judge):
+    card = VerdictCard(verdict_on(judge, "08.2", "unnamed-keys_as_bytes")).text()
+    assert "your table has {b'stock/apples': '5'}" in card and "TypeError" not in card

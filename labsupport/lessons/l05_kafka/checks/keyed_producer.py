@@ -29,6 +29,7 @@ ACCOUNTS = 12  # With this many accounts, a random partitioner passes only once 
 MAX_RESPONSES = 4 * ACCOUNTS  # One response per event is enough, unless the producer keeps resending.
 MAX_BATCH_BYTES = 20_000  # The topic rejects batches with more bytes than this.
 CLIENT_LIMIT_BYTES = 1_000_000  # This is the default of the client setting `message.max.bytes`.
+MAX_REPORTED_CHARS = 5 * MAX_BATCH_BYTES  # Only the text that exceeds the client's limit is longer.
 UNUSUAL_TEXTS = ("", "+10 € für Zoë", " two\nlines ")
 SMALL_BUFFER = {"queue.buffering.max.messages": 10}
 EARLY_RETURN_S = 0.5  # A function that does not wait for the broker returns within this time.
@@ -61,7 +62,7 @@ def run_sender(given: Any, tell: Any, check: Peer, options: dict[str, Any], topi
             sys.setprofile(None)
         if not reported:  # The first stages accept a function without a return statement.
             return Returned([], quote(reported))
-        return capture_items(reported, lambda pair: list(map(as_text, pair)))
+        return capture_items(reported, lambda pair: [as_text(part)[:MAX_REPORTED_CHARS] for part in pair])
 
     def hashed(account: str) -> list[int]:
         return [given.hash(account) % PARTITIONS, abs(given.hash(account)) % PARTITIONS]
@@ -240,7 +241,16 @@ class Sending(RpcStage):
             got=result.exception(),
             at=self.last_reply,
         )
-        self._must_match_log(events, result.result(), required=events)
+        returned = result.result()
+        self.must(
+            [events[0][0], "x" * MAX_REPORTED_CHARS] not in (returned.value or ()),
+            misconception="",
+            sentence="`send_events` returned the oversized event as stored, although the client had rejected it",
+            expected="only the valid events",
+            got=returned,
+            at=self.last_reply,
+        )
+        self._must_match_log(events, returned, required=events)
 
     @production_case("the producer's buffer is full")
     def full_buffer(self) -> None:

@@ -12,6 +12,7 @@ from labsupport.checks.run import Cited, production_case, situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.l08_stores.checks.mirror_drivers import MAX_PAUSE_S, PREFIX, run_mirror, run_without_etcd
 from labsupport.observe.child import ChildEnded
+from labsupport.observe.child.returned import Returned, capture
 from labsupport.services import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
@@ -40,7 +41,7 @@ class MirrorCheck(Stage):
         self.proxy = self._open.enter_context(Proxy(self.wire.relay(self.url, "the mirror")))
 
     def facts(self) -> list[str]:
-        return [f"etcd has {etcd.read(self.url, PREFIX)[0]}", f"your table has {self.mirrored_table()}"]
+        return [f"etcd has {etcd.read(self.url, PREFIX)[0]}", f"your table has {self.reported_table()}"]
 
     # Test cases
 
@@ -267,10 +268,14 @@ class MirrorCheck(Stage):
         self.wire.show(f"check: deletes all keys that start with {PREFIX}{key_prefix}")
         etcd.ask(self.url, "kv/deleterange", **etcd.keys_with(PREFIX + key_prefix))
 
-    def mirrored_table(self) -> dict[str, str]:
+    def reported_table(self) -> Returned:
         """Return the latest contents that the child has reported for the learner's dictionary."""
         reports = self.mirror.heard("table")
-        return reports[-1]["now"] if reports else {}
+        return reports[-1]["now"] if reports else capture({})
+
+    def mirrored_table(self) -> dict[str, str]:
+        """Return those contents for a comparison. A table with keys such as bytes has none of etcd's keys."""
+        return self.reported_table().value or {}
 
     def must_catch_up(self, *, after: str, misconception: str = "", requirement: Cited = "") -> None:
         """Wait until the learner's table matches etcd, and reject the answer if it never does.

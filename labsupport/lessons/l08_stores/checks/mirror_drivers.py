@@ -11,6 +11,7 @@ from typing import Any
 from labsupport.observe.child import Tell
 from labsupport.observe.child.clock import CLOCK
 from labsupport.observe.child.peer import Peer
+from labsupport.observe.child.returned import capture
 
 PREFIX = "stock/"
 REPORT_INTERVAL_S = 0.01
@@ -26,7 +27,7 @@ def run_mirror(given: Any, tell: Tell, check: Peer, url: str) -> None:
         reported = None
         while True:
             if (now := dict(table)) != reported:
-                tell("table", now=now)
+                tell("table", now=capture(now))
                 reported = now
             time.sleep(REPORT_INTERVAL_S)
 

@@ -224,7 +224,7 @@ class Labels(Stage):
         return any(event.label.startswith("SUBMIT_JOB") and DEADLY in event.text for event in later)
 
     def must_survive_restart(self, client: Child) -> None:
-        name = "takes_silence_for_failure" if self.result_of(client) else "takes_silence_for_success"
+        name = "takes_silence_for_failure" if self.result_of(client).value else "takes_silence_for_success"
         self.must_finish_correctly(client, name, too_few=5, too_many=5)
 
     def restart_server(self, client: Child) -> None:
