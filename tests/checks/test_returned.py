@@ -168,3 +168,23 @@ def test_a_returned_event_that_exceeds_the_clients_limit_is_named(judge):
     )
     verdict = once_known(lambda: judge.verdict(exercise, answer, seed=1, only=["an event is too large for the client"]))
     assert verdict.outcome is Outcome.FAIL and "returned the oversized event as stored" in verdict.summary
+
+
+def test_a_quote_hides_a_password_among_settings():
+    assert quote([{"user": "lab", "password": "s3cr3t"}]) == "[{'user': 'lab', 'password': '***'}]"
+    assert quote({"password": None, 1: "password"}) == "{'password': None, 1: 'password'}"
+
+
+def test_a_clock_that_a_later_write_changes_is_rejected(judge):
+    exercise = catalogue.find("07.3")
+    right = (judging.TESTS / "right_answers" / "07.3" / "compares_each_writer.py").read_text()
+    shared = right.replace("value):\n    clock = {}", "value, clock={}):\n    clock.clear()")
+    verdict = once_known(lambda: judge.verdict(exercise, answer_with(exercise, shared), seed=1))
+    assert verdict.outcome is Outcome.FAIL and not verdict.stages[0].is_done
+    assert verdict.got.startswith("({'ann': 1}, 'milk'), which later calls changed to ({")
+
+
+@pytest.mark.long
+def test_the_orders_are_shown_as_the_bytes_that_were_passed(judge):
+    card = VerdictCard(verdict_on(judge, "06.2", "[body.decode() for body in result]")).text()
+    assert "calls publish_orders with [('order', b'tea')]" in card and "returned ['tea'] instead" in card

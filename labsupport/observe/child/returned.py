@@ -89,12 +89,15 @@ def quote(value: object) -> str:
     return cut(text, MAX_QUOTE_LENGTH)
 
 
-def _pieces(value: Any) -> Iterator[str]:
-    """Yield a value's text lazily, so that a huge or circular value costs no more than its start."""
+def _pieces(value: Any, name: str = "") -> Iterator[str]:
+    """Yield a value's text lazily, so that a huge or circular value costs no more than its start.
+
+    `name` is the value's key in a dictionary. A key such as "password" hides a string.
+    """
     kind = type(value)
     base = next((base for base in (*BRACKETS, *VIEWS) if issubclass(kind, base)), None)
     if base is None or hasattr(kind, "_fields"):
-        yield _single(value)
+        yield _single(value, name)
         return
     size = base.__len__(value)
     if base in (set, frozenset) and not size:
@@ -109,14 +112,14 @@ def _pieces(value: Any) -> Iterator[str]:
         if base is dict:
             yield from _pieces(item[0])
             yield ": "
-            yield from _pieces(item[1])
+            yield from _pieces(item[1], name=item[0] if type(item[0]) is str else "")
         else:
             yield from _pieces(item)
     yield "," if base is tuple and size == 1 else ""
     yield closing if is_literal else f"{closing})"
 
 
-def _single(value: Any) -> str:
+def _single(value: Any, name: str) -> str:
     kind = type(value)
     if kind in LAZY:
         return f"<{kind.__name__} object {value.__qualname__}>"
@@ -128,7 +131,7 @@ def _single(value: Any) -> str:
         return type.__repr__(value)
     if issubclass(kind, BaseException):
         return f"{kind.__name__}({', '.join(map(quote, value.args))})"
-    return inline(snapshot("", value))
+    return inline(snapshot(name, value))
 
 
 def _as_json(value: Any) -> Any:

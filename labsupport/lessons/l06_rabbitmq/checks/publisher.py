@@ -22,9 +22,14 @@ DOWNTIME_S = 3.0  # The broker stays down for at least this long.
 SKIPPED_DOWNTIME_S = 20.0  # Skipped pauses make the downtime this much longer, which outlasts a usual limit on retries.
 
 
+def _with_bytes(orders: list[list[str]]) -> list[tuple[str, bytes]]:
+    """Return the orders as the learner's function receives them."""
+    return [(key, body.encode()) for key, body in orders]
+
+
 def run_publisher(given: Any, tell: Tell, rabbit_url: str, orders: list[list[str]]) -> None:
     """In the child process, call the learner's function and report its result."""
-    reported = given.publish_orders(rabbit_url, [(key, body.encode()) for key, body in orders])
+    reported = given.publish_orders(rabbit_url, _with_bytes(orders))
     tell("returned", sure=capture_items(reported, lambda body: bytes(body).decode()))
 
 
@@ -275,7 +280,7 @@ class Orders(QueueStage):
         """Start the learner's publisher with `orders`, followed by a second, equal order for each of `repeated`."""
         messages = [[orders[order], order] for order in (*orders, *repeated)]
         who = f"publisher {len(self._names) + 1}"
-        self.wire.show(f"check: {who} calls publish_orders with {[tuple(message) for message in messages]}")
+        self.wire.show(f"check: {who} calls publish_orders with {_with_bytes(messages)}")
         return self.launch(who, run_publisher, rabbit_url=self.wire.relay(self.queues.url, who), orders=messages)
 
     def result_of(self, child: Child) -> Returned:

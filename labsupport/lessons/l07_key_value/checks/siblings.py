@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.observe.child import Tell
-from labsupport.observe.child.returned import capture, capture_items
+from labsupport.observe.child.returned import Returned, capture, capture_items
 
 Clock = dict[str, int]
 Version = tuple[Clock, str]
@@ -102,18 +102,30 @@ def new_version(seen: Sequence[Version], writer: str, value: str) -> Version:
 
 def run_versions(given: Any, tell: Tell, function: str, calls: list[Any]) -> list[list[Any]]:
     """In the child process, call `write` or `merge`. Return whether each call modified its clocks, and its versions."""
-    results = []
+    results: list[list[Any]] = []
+    written = []
     for call in calls:
         originals = call[:1] if function == "write" else call
         copies = [[(dict(clock), value) for clock, value in versions] for versions in originals]
         clocks = [clock for versions in copies for clock, _ in versions]  # The lists themselves may change.
         if function == "write":
-            returned = capture(given.write(*copies, *call[1:]), lambda version: [version])
+            written.append(given.write(*copies, *call[1:]))
+            returned = _capture_version(written[-1])
         else:
             returned = capture_items(given.merge(*copies))
         modified_input = clocks != [clock for versions in originals for clock, _ in versions]
         results.append([modified_input, returned])
+    # A replica stores each version, so it must still be correct after the later writes.
+    for result, version in zip(results, written, strict=False):
+        _, first = result
+        latest = _capture_version(version)
+        if latest.text != first.text:
+            result[1] = Returned(latest.value, f"{first}, which later calls changed to {latest}")
     return results
+
+
+def _capture_version(version: object) -> Returned:
+    return capture(version, lambda version: [version])
 
 
 def _compares(function: str, title: str, requirement: int) -> Callable[..., None]:
