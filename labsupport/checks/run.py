@@ -526,7 +526,8 @@ def _recorded(answer: Answer, run: Run, fields: Mapping[str, Any], has_passed: b
         is_diagnosed = bool(fields.get("misconception"))
         record = assembly.assemble(run.scene, children, findings, fields.get("got", ""), has_lines, is_diagnosed)
         if record and has_lines:
-            record = dataclasses.replace(record, output=output_of(answer.children, has_passed))
+            output = output_of(answer.children, has_passed, failed=None if has_passed else run.scene)
+            record = dataclasses.replace(record, output=output)
         return {"record": record, "evidence": text.as_lines(record)} if record else {}
     except Exception as bug:  # The record is only for display, so a bug here must not cost the verdict.
         return {"evidence": (f"[the run cannot be shown, because the course raised {type(bug).__name__}]", *findings)}

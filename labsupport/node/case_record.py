@@ -170,7 +170,7 @@ class CaseRecord:
         is_named: Whether the check, an escaped exception or a slip points at `opening`. Otherwise it is a guess.
         findings: What the check found at the end, such as the contents of a database.
         setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
-        output: What the learner's code has printed and logged, in the earlier test cases too.
+        output: What the learner's code has printed and logged, with that of earlier test cases under a heading.
         escaped: A library's exception with which the learner's code ended, unless the case demands exceptions.
         timeout: The check's last wait, if it timed out while the code was still working.
         is_proven: Whether `opening` is an exception that is known to be wrong, or the line of a proven slip.

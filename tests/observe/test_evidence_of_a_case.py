@@ -9,8 +9,11 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.node.case_record import CaseEvent, EventKind, Nature, Place, Raised, Source
+from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import slips
-from labsupport.observe.record import opening, text
+from labsupport.observe.record import assembly, opening, output, text
+from labsupport.observe.wiretap import Caption
+from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import own
 
 HEADER = "import concurrent.futures, os, threading\ndef work(case):\n"
@@ -102,6 +105,58 @@ def test_a_timeout_without_a_diagnosis_shows_and_marks_an_earlier_exception(judg
 def test_an_exception_of_the_failing_case_is_marked_before_an_earlier_one(judge):
     [line] = marked(judge(CALLS_BACK.format("lambda _: [][0] if case == 1 else 1 / 0"), times_out))
     assert line.endswith("ZeroDivisionError: division by zero" + text.FAILURE)
+
+
+@pytest.mark.parametrize(
+    ("cases", "shown"),
+    [
+        ((1, 2), f"{output.EARLIER}case 1\n{output.FAILING}case 2\n"),
+        ((1,), f"{output.EARLIER}case 1\n"),
+        ((2,), "case 2\n"),
+    ],
+)
+def test_the_output_of_an_earlier_case_says_so(judge, cases, shown):
+    assert judge(f"if case in {cases}: print('case', case)", rejects).record.output == shown
+
+
+@pytest.mark.parametrize("first", ["passed", "not reached"])
+def test_output_that_has_no_times_is_not_presented_as_that_of_a_later_case(first):
+    cases = (("first", first), ("second", "failed"))
+    verdict = Verdict("T.1", Outcome.FAIL, "it is wrong", printed="hello", situations=cases)
+    assert ("earlier test cases" in VerdictCard(verdict).text()) == (first == "passed")
+
+
+def crash_and_linger(given, tell):
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    try:
+        given.work(1)
+    finally:
+        tell("called")
+        signal.sigwait([signal.SIGTERM])
+
+
+@pytest.mark.parametrize("has_traffic", [True, False])
+def test_a_process_that_crashed_in_an_earlier_case_is_marked_at_its_exception(tmp_path, has_traffic):
+    class Trying(Stage):
+        @situation("first")
+        def first(self):
+            self.worker = self.launch("ann", crash_and_linger)
+            self.run.wait_until(lambda: self.worker.heard("called"), what="the call", timeout_s=60)
+
+        @situation("second")
+        def second(self):
+            if has_traffic:
+                self.wire.show_message("ann", "broker", Caption("close", "connection.close"), sent=True)
+            self.wire.show("check: publishes a job")
+            self.worker.terminate()
+            self.until(lambda: False, "a result")
+
+    path = tmp_path / "work.py"
+    path.write_text(HEADER + "    None.decode()\n")
+    verdict = run_check(own(Trying.check, takes=("work",)), Answer.from_file(("work",), path), seed=1)
+    [line] = marked(verdict)
+    assert "AttributeError" in line
+    assert "in an earlier test case" in line if has_traffic else assembly.START_OF_LAST_CASE in verdict.evidence
 
 
 def test_a_routine_message_is_neither_the_end_of_a_process_nor_the_start_of_a_timeout():

@@ -15,7 +15,7 @@ from labsupport.observe.child import Child
 from labsupport.observe.record import folding
 from labsupport.observe.record.activity import SIGNALS, Activity, Write
 from labsupport.observe.record.calls import calls_of
-from labsupport.observe.record.opening import choose_opening, ending_of, last_mention, start_of_timeout
+from labsupport.observe.record.opening import choose_opening, ending_of, is_cited, last_mention, start_of_timeout
 from labsupport.observe.record.scene import Proof, Scene
 from labsupport.observe.wiretap import WireEvent
 
@@ -26,6 +26,7 @@ MAX_EARLIER_MISTAKES = 2
 SENT_BY_CALLER = ("RabbitMQ",)
 CLEAN_EXIT = "exits with status 0"
 END_OF_SETUP = "check: begins a later test case; the steps above are the setup from an earlier one"
+START_OF_LAST_CASE = "check: begins this test case; the steps above are from an earlier one"
 
 
 class _Found(NamedTuple):
@@ -78,9 +79,15 @@ def assemble(
     mistakes = [] if scene.expects_exceptions else _earlier_mistakes(list(activities.values()), began_at)
     if scene.expired_wait and not is_diagnosed:
         proof = start_of_timeout(proof, mistakes, scene.expired_wait.actor.name)
+    elif isinstance(scene.proof, Child) and scene.proof.failure:  # It may have raised just before this case began.
+        proof = next((event for event in reversed(mistakes) if is_cited(event, got)), proof)
     opening, is_named, is_proven = choose_opening(events, proof, got, scene.expects_exceptions)
     earlier = _shortened_setup(setup, opening, began_at)
     start = (earlier or events)[0].at_s
+    last_began_at = cases[-1][1]
+    if events[0].at_s < last_began_at:
+        note = CaseEvent(last_began_at, EventKind.NOTE, "", START_OF_LAST_CASE)
+        bisect.insort(events, note, key=lambda event: event.at_s)
     events = _shortened([*mistakes, *events], opening, MAX_EVENTS)
     for event in (*earlier, *events):
         event.at_s = max(0.0, event.at_s - start)

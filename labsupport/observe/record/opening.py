@@ -39,13 +39,18 @@ def last_mention(events: Sequence[CaseEvent], texts: Sequence[str]) -> CaseEvent
     return min(found, key=lambda event: event.is_routine, default=None)
 
 
+def is_cited(event: CaseEvent, got: str) -> bool:
+    """Return whether the verdict names the exception of `event` as what the code did."""
+    return bool(event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got))
+
+
 def choose_opening(
     events: Sequence[CaseEvent], proof: CaseEvent | None, got: str, expects_exceptions: bool
 ) -> tuple[CaseEvent, bool, bool]:
     """Return the event at which to start reading, followed by `is_named` and `is_proven` of its `CaseRecord`."""
     escaped = [event for event in events if event.raised and event.raised.has_escaped]
     mistakes = [event for event in escaped if event.is_escape(Nature.MISTAKE) and not expects_exceptions]
-    cited = [event for event in escaped if event.raised and re.match(rf"{re.escape(event.raised.kind)}\b", got)]
+    cited = [event for event in escaped if is_cited(event, got)]
     if expects_exceptions:
         cited = [event for event in cited if event.is_escape(Nature.MISTAKE)]
     elif proof and proof.kind is EventKind.SEND:

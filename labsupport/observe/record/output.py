@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import math
 from collections.abc import Iterator, Sequence
 
 from labsupport.node.text import masked, printable
@@ -11,22 +12,33 @@ from labsupport.observe.child.failures import shortened_output
 from labsupport.observe.child.recording.entries import Wrote
 from labsupport.observe.child.recording.hooks import LOGS, SILENT
 from labsupport.observe.child.tape import Tape
+from labsupport.observe.record.scene import Scene
 
 COMPARED_LENGTH = 300  # An entry and the tape's output truncate a long line differently.
+EARLIER = "[In earlier test cases:]\n"
+FAILING = "[In the failing test case:]\n"
 
 
-def output_of(children: Sequence[Child], has_passed: bool) -> str:
+def output_of(children: Sequence[Child], has_passed: bool, failed: Scene | None = None) -> str:
     """Return the output in order of time. If processes of several names wrote it, each line begins with the name.
 
     Unlike `Child.printed`, this includes the learner's log messages of every level. After a pass, it omits those of
-    libraries, which report the faults that the check has injected.
+    libraries, which report the faults that the check has injected. If the last test case of the scene `failed` is not
+    the only one with output, a heading sets the earlier output apart.
     """
     omitted = (SILENT, LOGS) if has_passed else (SILENT,)  # The verb of a learner's message also has its level.
-    found = [(at, child.name, line) for child in children if child.tape for at, line in _lines(child.tape, omitted)]
+    found = [(at, child, line) for child in children if child.tape for at, line in _lines(child.tape, omitted)]
     found.sort(key=lambda one: one[0])
-    has_names = len({name for _, name, _ in found}) > 1
-    text = "".join(f"[{name}] " * has_names + f"{printable(line)}\n" for _, name, line in found)
-    return shortened_output(text)
+    has_names = len({child.name for _, child, _ in found}) > 1
+    began_at = failed.cases[-1][1] if failed and failed.cases else -math.inf
+    in_lane = failed.children if failed and failed.children is not None else children
+    earlier: list[str] = []
+    last: list[str] = []
+    for at, child, line in found:
+        part = last if at >= began_at and child in in_lane else earlier
+        part.append(f"[{child.name}] " * has_names + f"{printable(line)}\n")
+    text = shortened_output("".join(last))
+    return EARLIER + shortened_output("".join(earlier)) + (text and FAILING + text) if earlier else text
 
 
 def _lines(tape: Tape, omitted: Sequence[str]) -> Iterator[tuple[float, str]]:
