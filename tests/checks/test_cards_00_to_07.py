@@ -81,6 +81,13 @@ MISTAKES = {
 IN_CI = {"02.3-refused_but_applied", "04.2-replies_with_str"}
 
 
+def stored_verdict(stored, judge, tmp_path):
+    exercise = catalogue.find(stored.partition("/")[0])
+    path = tmp_path / "answer.py"
+    path.write_text(full_source(judging.TESTS / "wrong_answers" / f"{stored}.py"), "utf-8")
+    return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
+
+
 def source_of(name):
     return faulty_source(types.SimpleNamespace(exercise=name.partition("-")[0], fault=MISTAKES[name][2]), None)
 
@@ -110,9 +117,23 @@ def test_a_card_says_what_the_check_observed(name, judge, tmp_path):
     ],
 )
 def test_a_card_shows_the_learners_result_and_not_the_drivers(stored, shown, hidden, judge, tmp_path):
-    exercise = catalogue.find(stored.partition("/")[0])
-    path = tmp_path / "answer.py"
-    path.write_text(full_source(judging.TESTS / "wrong_answers" / f"{stored}.py"), "utf-8")
-    verdict = once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
-    card = VerdictCard(verdict).text()
+    card = VerdictCard(stored_verdict(stored, judge, tmp_path)).text()
     assert shown in card and hidden not in card, card
+
+
+@pytest.mark.long
+def test_the_run_opens_at_the_commit_that_the_card_is_about(judge, tmp_path):
+    verdict = stored_verdict("05.2/offset_of_the_last", judge, tmp_path)
+    assert verdict.got == "offset 3" and str(verdict.record.opening).endswith("offset=3"), VerdictCard(verdict).text()
+
+
+def test_the_run_opens_at_the_first_lookup_for_a_canceled_call(judge, tmp_path):
+    verdict = stored_verdict("02.1/ignores_cancellation", judge, tmp_path)
+    lookups = [event for event in verdict.record.events if event.text.startswith("phrase(")]
+    assert verdict.record.opening is lookups[1], VerdictCard(verdict).text()
+    assert "Locally cancelled" not in VerdictCard(verdict).text()
+
+
+def test_a_card_does_not_guess_which_of_two_primary_owners_is_right(judge, tmp_path):
+    verdict = stored_verdict("07.1/unnamed-sorted_owners", judge, tmp_path)
+    assert "the first of five owners" in verdict.summary and not verdict.expected, VerdictCard(verdict).text()

@@ -70,6 +70,20 @@ def test_a_subscriber_that_crashes_on_its_first_message_passes_no_case(verdict_o
     assert verdict.failed_case == "a card is printed in Paris", VerdictCard(verdict).text()
 
 
+@pytest.mark.parametrize(
+    ("replacements", "marked"),
+    [
+        ({'channel.consume("orders")': 'iter(lambda: channel.basic_get("orders"), None)'}, "raises AttributeError"),
+        ({'"orders"': '"orders", auto_ack=True'}, "basic.ack delivery_tag=1"),
+    ],
+    ids=["polls an empty queue", "acknowledges twice"],
+)
+def test_a_worker_that_crashes_after_its_first_jobs_passes_no_case(replacements, marked, verdict_on):
+    verdict = verdict_on("T.6", replacements)
+    assert verdict.failed_case == "two jobs arrive", VerdictCard(verdict).text()
+    assert marked in str(verdict.record.opening), VerdictCard(verdict).text()
+
+
 def test_the_run_opens_at_the_message_that_should_have_been_ignored(verdict_on):
     record = verdict_on("T.3", {"*.printed": ">"}).record
     assert record.is_named and "cards.lima.ordered" in str(record.opening), record.opening

@@ -110,7 +110,7 @@ LESSON = Lesson(
                 "new_number_on_every_resend": "Your pinger moved to a new number when it should have retried the "
                 "current one. The number identifies the request, so a different number is a different request. Keep "
                 "the number unchanged until its pong arrives.",
-                "waits_too_long": "Your pinger waited longer than 0.2 seconds before retrying. This delays recovery "
+                "waits_too_long": "Your pinger let more than 0.2 seconds pass without a retry. This delays recovery "
                 "from a lost message. Use the same interval for every retry, and do not restart or cancel the timer "
                 "when an old pong arrives.",
                 "gives_up": "Your pinger stopped retrying a ping that had not been answered. A network outage can "

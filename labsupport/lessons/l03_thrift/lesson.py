@@ -397,12 +397,13 @@ LESSON = Lesson(
                     requirements=[5, 7],
                     passage="Timeouts and late replies",
                     question=(
-                        '`call("find", "second")` times out, and its reply arrives later on the same '
-                        "connection. What decides whether your next `call` reads from that connection or opens "
-                        "another? Which supplied method affects that decision?"
+                        "How long does your `call` wait for a reply if `timeout_s` is 1.5? If it then times out, or "
+                        "the server closes the connection, what decides whether your next `call` reads from that "
+                        "connection or opens another? Which supplied method affects that decision?"
                     ),
-                    hint="Catch `TTransport.TTransportException` around the remote call. Call `self.close()`, so that "
-                    "the next call connects again, and then raise the exception again.",
+                    hint="Wait for all of `timeout_s`, which need not be a whole number. Catch "
+                    "`TTransport.TTransportException` around the remote call. Call `self.close()`, so that the next "
+                    "call connects again, and then raise the exception again.",
                 ),
                 "Stay available": StagePlan(
                     "hardening",

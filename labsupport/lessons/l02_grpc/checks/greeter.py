@@ -255,6 +255,8 @@ class Greetings(GrpcStage):
             self.must_greet(self.call(method, next_one), next_one)
             after = len(self.calls_of("phrase")) - before - CANCELED_LANGUAGES
             sentence = f"{method} looked up {after} more languages after the client had canceled the call"
+            lookups = list(filter(self.calling("phrase"), self.events))
+            needless = filter(self.calling("phrase", set(request.languages).__contains__), lookups[before:])
             self.about = ("cancels", *request.languages[:9])  # The evidence omits the second call.
             self.must(
                 after < CANCELED_LANGUAGES // 2,
@@ -262,5 +264,5 @@ class Greetings(GrpcStage):
                 sentence=sentence,
                 expected="no further lookups",
                 got=f"{after} lookups",
-                at=": phrase(",
+                at=next(needless, None),
             )

@@ -121,8 +121,9 @@ class Call:
         self.details = self._rpc.details() or ""
         status = self._rpc.code()
         text = f"{self.name} ends with {status.name} {self.details and f'({self.details})'}"
-        shown_status = self._record(status.name, text, sent=True)
-        self.ending = self.ending or shown_status
+        if not self._rpc.cancelled():  # The client has then chosen the status, and the server has sent none.
+            shown_status = self._record(status.name, text, sent=True)
+            self.ending = self.ending or shown_status
         self.status = status  # This is set last because other threads use it to detect the end of the call.
 
     def __str__(self) -> str:

@@ -144,6 +144,8 @@ class Applying(RpcStage):
             done = len(self.jobs)
             at = max(self.topic.committed, 0)
             what = f"your consumer finished {done} jobs, but a restart would resume at offset {at} instead of {done}"
+            shown = [event for event in self.wire.shown if not event.is_own]
+            about = [event for event in shown if (": OffsetCommit " if at else ": apply(") in str(event)]
             self.publish(MANY)
             # A lag that stays at 1 is an off-by-one error. Any other lag means that the consumer commits late.
             always_one = not self.committed_first_job and lag == self.final_lag() == 1
@@ -155,7 +157,7 @@ class Applying(RpcStage):
                 sentence=what,
                 expected=f"offset {done}",
                 got=f"offset {at}",
-                at=": OffsetCommit " if at else ": apply(",
+                at=about[-1] if about else None,  # The later jobs only serve the diagnosis.
                 requirement=3,
             )
         what = f"your consumer finished {self.jobs[0]}, but did not commit it while {self.jobs[1]} was running"

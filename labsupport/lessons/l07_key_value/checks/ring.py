@@ -121,8 +121,6 @@ class RingCheck(Stage):
                         f"the first of five owners of {key} is {owners_by_key[key].value[0]}, but "
                         f"owners({key!r}, 1) returned {owners}"
                     ),
-                    expected=owners_by_key[key].value[:1],
-                    got=owners,
                 )
 
     @situation("another process builds the same ring", requirement=2)

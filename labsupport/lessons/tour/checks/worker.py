@@ -181,7 +181,7 @@ class Working(StoreStage):
                 not (is_automatic and self.said(self.worker, "ack")),
                 misconception="acknowledges_twice",
                 sentence="your worker acknowledged a job that the broker had already deleted",
-                at=self.last_sent("ack"),
+                at=next(iter(self.said(self.worker, "ack")), None),
                 requirement=3,
             )
             self.require_valid_tags()
@@ -234,6 +234,9 @@ class Working(StoreStage):
             got=cards,
         )
         self.require_empty_queue()
+        # A worker that ends just after its last job fails this case, and not the next one.
+        self.wait_until_quiet()
+        self.wait_for(lambda: not self.worker.has_ended)
 
     def require_empty_queue(self) -> None:
         is_empty = self.wait_for(lambda: not self.queues.waiting(QUEUE) and not self.queues.in_hand(QUEUE))
