@@ -10,6 +10,7 @@ from labsupport.browser import recordings
 from labsupport.browser.cell_filter import CellFilter, Handling
 from labsupport.browser.recordings import Notice, Recordings
 from labsupport.kernel import hooks
+from labsupport.notebook import error_advice
 from labsupport.processes.notebook_kernel import ipython_shell, running_cell_id
 
 NOTICES = {
@@ -46,10 +47,11 @@ class BrowserCells(ast.NodeTransformer):
 
 
 def install() -> None:
-    """Make the running IPython shell filter every cell."""
+    """Make the running IPython shell filter every cell, and add advice to errors."""
     shell = ipython_shell()
     cells = BrowserCells(shell, Recordings())
     hooks.add(shell, hooks.BeforeCell.BROWSER_FILTER, cells.before_cell)
     shell.ast_transformers.append(cells)
+    error_advice.install(shell)
     # Search the notebook's folder last, because each access to it is a slow request to the page.
     sys.path.sort(key=lambda entry: not entry.startswith("/lib/"))
