@@ -4,7 +4,6 @@
   const NAME = "labsupport-guide";
   const POLL_INTERVAL_MS = 200;
   const SETTLING_MS = 120_000;
-  const TOOLBAR_PAUSE_MS = 1000;
   const SITE_LINK = /^#site\/((?:docs|lessons|lessons\/tour)\/[\w-]+\.html)$/;
   const FIGURE = /<img src="(?:\.\.\/)?(images\/[^"]+)"/g;
   const WIDGET = "application/vnd.jupyter.widget-view+json";
@@ -130,17 +129,21 @@
     };
   }
 
+  // A toolbar ignores a resize that comes within half a second of another, as when the file browser closes. Its buttons
+  // would then stay in a menu. It never ignores being shown.
+  function refitAfterEachResize({ toolbar, disposed }) {
+    const observer = new ResizeObserver(() => toolbar.isVisible && toolbar.onAfterShow());
+    observer.observe(toolbar.node);
+    disposed.connect(() => observer.disconnect());
+  }
+
   // A phone has no room for both the file browser and a document.
   function makeRoomForDocuments(app) {
     document.head.append(Object.assign(document.createElement("style"), { textContent: NARROW_STYLE }));
     function makeRoom() {
-      const { context, toolbar } = app.shell.currentWidget ?? {};
-      if (!NARROW.matches || !context) return;
-      app.shell.collapseLeft();
-      // While a document opens, its toolbar moves all buttons into a menu. Only a later resize brings them back.
-      const timer = setInterval(() => toolbar?.isVisible && toolbar.onResize({ width: toolbar.node.clientWidth }), TOOLBAR_PAUSE_MS);
-      setTimeout(() => clearInterval(timer), SETTLING_MS);
+      if (NARROW.matches && app.shell.currentWidget?.context) app.shell.collapseLeft();
     }
+    app.docRegistry.addWidgetExtension("Notebook", { createNew: refitAfterEachResize });
     app.shell.currentChanged.connect(makeRoom);
     app.restored.then(makeRoom);
     // JupyterLite opens the file browser once more, to show the file that the page's address names.
