@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from labsupport.publish.site.lite import KERNELSPEC
-from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, verdict_in
+from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in
 from tests.publish.site.test_lite import START_TIMEOUT_MS, solution
 
 NAME = "00_start_here.ipynb"
@@ -133,6 +133,10 @@ def test_an_answer_is_recovered_after_an_upload_a_deletion_and_a_rename(site, op
     notebook.command("application:close")
     page.evaluate(f"{CONTENTS}.delete('{NAME}')")
     page.evaluate(f"{CONTENTS}.rename('{NAME}', 'mine.ipynb')")
+    # A folder of the same name has nothing to do with the notebook's versions.
+    folder = page.evaluate(f"{CONTENTS}.newUntitled({{type: 'directory'}})")["path"]
+    page.evaluate(f"{CONTENTS}.rename('{folder}', 'mine')")
+    page.evaluate(f"{CONTENTS}.rename('mine', 'data')")
     page.locator(".jp-DirListing-item", has_text="mine.ipynb").dblclick()
     opened(page)
     assert "before the upload" in recover(page, "before the upload")
@@ -190,3 +194,45 @@ def test_a_learner_with_one_tab_returns_to_a_working_exercise_and_is_never_asked
     assert not next_day.evaluate(f"{NOTEBOOK}.model.dirty")
     assert verdict_in(notebook.run("check-00-1"))["outcome"] == "pass"
     assert questions == []
+
+
+@pytest.mark.long
+def test_a_text_file_is_recovered_after_another_tab_has_overwritten_it(site, open_page):
+    older = opened(open_page("lab/lab/index.html?path=examples/kv_links.py")).page
+    warnings = []
+    newer = older.context.new_page()
+    newer.on("console", lambda message: "duplicated" in message.text and warnings.append(message.text))
+    newer.goto(site.url + "lab/lab/index.html?path=examples/kv_links.py")
+    for page, text in [(opened(newer).page, "# newer answer"), (older, "# older answer")]:
+        page.locator(".jp-FileEditor .cm-content").click()
+        page.keyboard.press("Control+End")
+        page.keyboard.type(text)
+        page.keyboard.press("Control+s")
+        if page is older:
+            expect(page.get_by_role("button", name="Cancel")).to_be_focused()
+            page.get_by_role("button", name="Overwrite").click()
+        page.wait_for_function(f"!{NOTEBOOK}.context.model.dirty", polling=POLL_INTERVAL_MS)
+    newer.close()
+    assert "older answer" in stored_text(older, "examples/kv_links.py")
+    assert "newer answer" in recover(older, "newer answer")
+    assert warnings == []
+
+
+@pytest.mark.long
+def test_after_a_restart_the_exercise_says_what_to_run(open_page):
+    notebook = LiteNotebook(opened(open_page(LESSON)).page)
+    page = notebook.page
+    assert notebook.run("x-00-1") == []
+    notebook.show("x-00-1")
+    page.locator(".jp-mod-active .cm-content").click()
+    page.keyboard.press("Escape")
+    expect(page.locator(".jp-Notebook.jp-mod-commandMode")).to_be_visible()
+    page.keyboard.type("00")
+    expect(page.get_by_role("button", name="Cancel")).to_be_focused()
+    page.get_by_role("button", name="Confirm Kernel Restart").click()
+    page.wait_for_function(f"{NOTEBOOK}.sessionContext.session?.kernel?.status !== 'idle'")
+    notebook.wait_until_ready()
+    for cell in ("x-00-1", "check-00-1"):
+        assert "What to do: go to" in text_of(notebook.run(cell))
+    notebook.write("x-00-1", "misspelled")
+    assert [output["output_type"] for output in notebook.run("x-00-1")] == ["error"]

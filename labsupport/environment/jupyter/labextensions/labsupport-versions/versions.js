@@ -14,6 +14,9 @@
     return (await library.get())();
   }
 
+  // The browser edition's store also has the versions of text files, and is no folder.
+  const isBrowserEdition = (app) => app.hasPlugin("labsupport-storage:plugin");
+
   // Send a notebook to one of the server's routes, and return the response, or null if there is none.
   async function send(app, route, path, notebook) {
     const { ServerConnection } = await importShared("@jupyterlab/services");
@@ -43,7 +46,8 @@
       notify("info", `${context.contentsModel.name} was reloaded from disk.`, { autoClose: 5000 });
     } else if (version) {
       const actions = [{ label: "Open the previous text", commandId: OPEN, args: version }];
-      notify("info", `Reloaded from disk. Your previous text is in ${DRIVE}/${version.path}`, { autoClose: false, actions });
+      const place = isBrowserEdition(app) ? "kept as an earlier version." : `in ${DRIVE}/${version.path}`;
+      notify("info", `Reloaded from disk. Your previous text is ${place}`, { autoClose: false, actions });
     } else {
       notify("warning", "Reloaded from disk. No copy of your previous text could be kept.", { autoClose: false });
     }
@@ -80,9 +84,11 @@
     const { Dialog, InputDialog, showDialog } = await importShared("@jupyterlab/apputils");
     const { path, contentsModel, model } = app.shell.currentWidget.context;
     const title = `Earlier versions of ${contentsModel.name}`;
-    const versions = ((await send(app, "course-version-list", path, model.toJSON())) ?? []).reverse();
+    const present = model.cells ? model.toJSON() : model.toString();
+    const versions = ((await send(app, "course-version-list", path, present)) ?? []).reverse();
     if (!versions.length) {
-      const body = "There are none. Versions are kept when a notebook in the course's folder is saved.";
+      const file = isBrowserEdition(app) ? "a notebook or a short text file" : "a notebook in the course's folder";
+      const body = `There are none. Versions are kept when ${file} is saved.`;
       return void showDialog({ title, body, buttons: [Dialog.okButton()] });
     }
     const items = versions.map(describe);
@@ -105,7 +111,7 @@
       label: "Open an Earlier Version…",
       isEnabled() {
         const context = app.shell.currentWidget?.context;
-        return Boolean(context?.model?.cells) && !IS_VERSION.test(context.path);
+        return Boolean(context && (context.model?.cells || isBrowserEdition(app))) && !IS_VERSION.test(context.path);
       },
       async execute({ path }) {
         path ??= (await chooseVersion(app))?.path;
@@ -117,6 +123,9 @@
     // JupyterLab cannot start at the address of a version, because no file browser shows its drive. It restores the tab.
     const { PageConfig } = await importShared("@jupyterlab/coreutils");
     if (PageConfig.getOption("treePath").startsWith(`${DRIVE}:`)) PageConfig.setOption("treePath", "");
+    // JupyterLab would apply an entry in its default settings twice, and warn of a duplicate.
+    const { IMainMenu } = await importShared("@jupyterlab/mainmenu");
+    app.resolveOptionalService(IMainMenu).then((menu) => menu?.fileMenu.addItem({ command: OPEN, rank: 5 }));
   }
 
   // JupyterLab passes its own modules to `init`, so this file needs no build.

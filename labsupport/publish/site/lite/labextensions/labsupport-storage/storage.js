@@ -1,4 +1,5 @@
-// A JupyterLite extension that keeps a notebook's text before anything replaces or deletes it in the browser's storage.
+// A JupyterLite extension that keeps a file's text before anything replaces or deletes it in the browser's storage.
+// Each version is a notebook. That of a text file has one cell.
 //
 // It answers the requests that versions.js sends to the installed course's server (cli/saved_text_routes.py). The
 // server's Python cannot do that here, because a notebook is also saved while its kernel is starting or stuck.
@@ -10,21 +11,16 @@
   const FOLDER = "saved-text";
   const MAX_VERSIONS = 40;
   const RECENT_VERSIONS = 15;
+  const MAX_TEXT_FILE_LENGTH = 50_000; // A longer file is data, whose versions would fill the storage.
   const FRAGMENT_LENGTH = 4; // Texts are compared as sets of substrings of this length.
   const ROUTE = /^(course-versions|course-version-list|course-backups)\/([^?]+)/;
   const VERSION_PATH = new RegExp(`^${FOLDER}/(.+)/version-(\\d+)\\.ipynb$`);
-  const GONE = "This version is no longer kept under this name. Go to your notebook, and choose *File > Open an Earlier Version*.";
-  const GONE_NOTEBOOK = {
-    cells: [{ cell_type: "markdown", id: "gone", metadata: {}, source: GONE }],
-    metadata: {},
-    nbformat: 4,
-    nbformat_minor: 5,
-  };
+  const GONE = "This version is no longer kept under this name. Go to your file, and choose *File > Open an Earlier Version*.";
   const NEVER = new Date(0).toISOString();
-  let records; // This store has the list of each notebook's versions, oldest first.
+  let records; // This store has the list of each file's versions, oldest first.
 
   const isNotebook = (path) => path.endsWith(".ipynb");
-  const folderOf = (path) => `${FOLDER}/${path.replace(/\.ipynb$/, "")}`;
+  const folderOf = (path) => `${FOLDER}/${path}`;
   const versionsOf = async (path) => (await records.getItem(folderOf(path))) ?? [];
   const describe = (path, { number, last_modified }) => ({ path: `${folderOf(path)}/version-${number}.ipynb`, last_modified });
   const sourcesOf = ({ cells }) => cells.map((cell) => cell.source);
@@ -42,11 +38,18 @@
     return { cells: cells.map(textOfCell), metadata, nbformat, nbformat_minor };
   }
 
-  // An upload, or a program that writes the file, may have stored a notebook as a string.
-  function notebookIn({ content, format }) {
-    if (typeof content !== "string") return content;
-    if (format !== "base64") return JSON.parse(content);
-    return JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(content), (byte) => byte.charCodeAt(0))));
+  function withOneCell(cell_type, source) {
+    return { cells: [{ cell_type, id: "text", metadata: {}, source }], metadata: {}, nbformat: 4, nbformat_minor: 5 };
+  }
+
+  // Return a stored file as a notebook, or null if it has no text to keep. Any file may be stored in any format.
+  function notebookIn(path, { type, content, format }) {
+    if (type === "directory" || !content) return null;
+    const decoded = () => new TextDecoder().decode(Uint8Array.from(atob(content), (byte) => byte.charCodeAt(0)));
+    const text = format === "base64" ? decoded() : content;
+    if (isNotebook(path)) return typeof text === "string" ? JSON.parse(text) : text;
+    const source = typeof text === "string" ? text : JSON.stringify(text, null, 1);
+    return source.length > MAX_TEXT_FILE_LENGTH || source.includes("\0") ? null : withOneCell("code", source);
   }
 
   function fragmentsOf(sources) {
@@ -88,6 +91,7 @@
   // The versions follow any that the new name has.
   async function move(oldPath, newPath) {
     const moved = await versionsOf(oldPath);
+    if (!moved.length) return;
     const present = await versionsOf(newPath);
     const offset = present.at(-1)?.number ?? 0;
     await records.setItem(folderOf(newPath), [...present, ...moved.map((one) => ({ ...one, number: offset + one.number }))]);
@@ -117,19 +121,21 @@
   // Return a version as a read-only file of Jupyter's contents API, or an empty folder.
   async function read(path) {
     if (path.endsWith("/checkpoints")) return [];
-    const [, stem, number] = VERSION_PATH.exec(path) ?? [];
-    const version = stem && (await versionsOf(`${stem}.ipynb`)).find((one) => one.number === Number(number));
+    const [, file, number] = VERSION_PATH.exec(path) ?? [];
+    const version = file && (await versionsOf(file)).find((one) => one.number === Number(number));
     const time = version?.last_modified ?? NEVER;
-    const contents = stem ? { type: "notebook", content: version?.notebook ?? GONE_NOTEBOOK } : { type: "directory", content: [] };
+    const notebook = version?.notebook ?? withOneCell("markdown", GONE);
+    const contents = file ? { type: "notebook", content: notebook } : { type: "directory", content: [] };
     const name = path.split("/").pop();
     return { path, name, last_modified: time, created: time, writable: false, mimetype: null, format: "json", ...contents };
   }
 
   async function answer(route, path, request) {
     if (route === "course-backups") return read(path);
-    const notebook = await request.json();
+    const sent = await request.json();
+    const notebook = typeof sent === "string" ? withOneCell("code", sent) : sent;
     if (route === "course-version-list") return earlierVersions(path, notebook);
-    return isNotebook(path) ? exclusively(() => keep(path, notebook)) : null;
+    return exclusively(() => keep(path, notebook));
   }
 
   function serveRoutes(settings) {
@@ -145,17 +151,16 @@
   function keepBeforeChanges(files) {
     async function keepStored(path) {
       const file = await files.getItem(path);
-      if (file) await keep(path, notebookIn(file), file.last_modified);
+      const notebook = file && notebookIn(path, file);
+      if (notebook) await keep(path, notebook, file.last_modified);
     }
     for (const method of ["setItem", "removeItem"]) {
       const change = files[method].bind(files);
-      files[method] = (path, ...rest) => {
-        if (!isNotebook(path)) return change(path, ...rest);
-        return exclusively(async () => {
+      files[method] = (path, ...rest) =>
+        exclusively(async () => {
           await keepStored(path).catch((error) => console.warn(`No earlier version of ${path} could be kept.`, error));
           return change(path, ...rest);
         });
-      };
     }
   }
 
@@ -169,8 +174,7 @@
     keepBeforeChanges(files);
     serveRoutes(serverSettings);
     drive.fileChanged.connect((_, { type, oldValue, newValue }) => {
-      const isMoved = type === "rename" && oldValue.path !== newValue.path;
-      if (isMoved && isNotebook(oldValue.path) && isNotebook(newValue.path)) exclusively(() => move(oldValue.path, newValue.path));
+      if (type === "rename" && oldValue.path !== newValue.path) exclusively(() => move(oldValue.path, newValue.path));
     });
   }
 
