@@ -2,7 +2,7 @@
 
 `install` runs in the kernel that records a lesson. A prediction becomes a group of radio buttons. A panel, a simulation
 by hand and a set of sliders each become a sequence of real frames, which the reader can step through. The frames
-of an experiment with challenges follow its script in `scenes`.
+of the course's own experiments follow their scripts in `scenes`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import itertools
 import json
 import re
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -49,17 +49,25 @@ Bundle = dict[str, Any]
 Metadata = dict[str, list[str]]
 
 
-def install(lesson_number: str) -> None:
-    """Make the running IPython kernel display static twins in place of widgets."""
+def install(lesson_number: str, played_source: str) -> None:
+    """Make the running IPython kernel display static twins in place of widgets.
+
+    Only the cell that has the code `played_source` follows the lesson's scene.
+    """
     from IPython.core.getipython import get_ipython
 
     shell: Any = get_ipython()
+
+    def scene_name() -> str:
+        is_played = shell.history_manager.input_hist_raw[-1].strip() == played_source.strip()
+        return lesson_number if is_played else ""
+
     formatter = shell.display_formatter.mimebundle_formatter
     formatter.for_type(Choices, question_twin)
-    formatter.for_type(Panel, functools.partial(panel_twin, scene=PANEL_SCENES.get(lesson_number, _current_state)))
-    formatter.for_type(Performance, functools.partial(performance_twin, lesson_number=lesson_number))
+    formatter.for_type(Panel, lambda panel: panel_twin(panel, scene_name()))
+    formatter.for_type(Performance, lambda performance: performance_twin(performance, scene_name()))
     formatter.for_type(ByHand, by_hand_twin)
-    formatter.for_type(Sliders, functools.partial(sliders_twin, lesson_number=lesson_number))
+    formatter.for_type(Sliders, lambda sliders: sliders_twin(sliders, scene_name()))
     formatter.for_type(VerdictCard, verdict_twin)
     # A chart sends its own updates, which no formatter sees.
     LiveChart.still = functools.partialmethod(_chart_twin, LiveChart.still)  # type: ignore[method-assign,assignment]
@@ -111,27 +119,34 @@ def _step_frame(hand: ByHand) -> Frame:
     return Frame(HandView(hand).status, markup)
 
 
-def sliders_twin(sliders: Sliders, lesson_number: str) -> tuple[Bundle, Metadata]:
+def sliders_twin(sliders: Sliders, scene_name: str) -> tuple[Bundle, Metadata]:
     """Return one frame for the initial values, and one after each move of a slider.
 
     The moves lead to the settings that meet the challenges. Without those, each slider goes to its middle and to its
     maximum in turn.
     """
     text = sliders.text()
-    initial = dict(sliders.values)
     frames = [_sliders_frame(sliders)]
-    if sliders._experiment.challenges and lesson_number in scenes.SETTINGS:
-        for setting in scenes.SETTINGS[lesson_number]:
-            for name in filter(sliders.ranges.__contains__, setting):
-                sliders.act(name, setting[name])
-                frames.append(_sliders_frame(sliders))
-    else:
-        for name, (least, most, *_) in sliders.ranges.items():
-            for value in ((least + most) / 2, most):
-                sliders.act(name, value)
-                frames.append(_sliders_frame(sliders))
-            sliders.act(name, initial[name])
-    return _recording("sliders", frames, text), {UNMET: _unmet(sliders._experiment)}
+    failures = []
+    try:
+        for name, value in _moves(sliders, scene_name):
+            sliders.act(name, value)
+            frames.append(_sliders_frame(sliders))
+    except Exception as error:  # IPython would show the traceback as the cell's output.
+        failures.append(f"a slider's move has raised {described(error)}")
+    return _recording("sliders", frames, text), {UNMET: [*_unmet(sliders._experiment), *failures]}
+
+
+def _moves(sliders: Sliders, scene_name: str) -> Iterator[tuple[str, float]]:
+    if scene_name in scenes.SETTINGS:
+        for setting in scenes.SETTINGS[scene_name]:
+            yield from ((name, value) for name, value in setting.items() if name in sliders.ranges)
+        return
+    for name, (least, most, *_) in sliders.ranges.items():
+        initial = sliders.values[name]
+        yield name, (least + most) / 2
+        yield name, most
+        sliders.act(name, initial)
 
 
 def _unmet(experiment: Experiment) -> list[str]:
@@ -142,8 +157,9 @@ def _sliders_frame(sliders: Sliders) -> Frame:
     return Frame(sliders.summary, sliders._page())
 
 
-def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> tuple[Bundle, Metadata]:
-    """Return the frames that `scene` captures from a panel."""
+def panel_twin(panel: Panel, scene_name: str) -> tuple[Bundle, Metadata]:
+    """Return the frames that a scene captures from a panel, or else its current state."""
+    scene = PANEL_SCENES.get(scene_name, _current_state)
     text = panel.text()
     try:
         return _recording("panel", scene(panel), text), {}
@@ -153,11 +169,11 @@ def panel_twin(panel: Panel, scene: Callable[[Panel], list[Frame]]) -> tuple[Bun
         panel.close()
 
 
-def performance_twin(performance: Performance, lesson_number: str) -> tuple[Bundle, Metadata]:
-    """Return the frames of a live experiment, which its lesson's scene plays if it has challenges."""
+def performance_twin(performance: Performance, scene_name: str) -> tuple[Bundle, Metadata]:
+    """Return the frames of a live experiment. Without a scene, they show a crash and a restart."""
     panel = performance.panel
     experiment = panel._experiment
-    scene = scenes.SCENES.get(lesson_number, _kill_and_restart) if experiment.challenges else _kill_and_restart
+    scene = scenes.SCENES.get(scene_name, _kill_and_restart)
     reader = Reader(panel, performance.knobs)
     failures = []
     try:
@@ -170,7 +186,7 @@ def performance_twin(performance: Performance, lesson_number: str) -> tuple[Bund
 
 
 def _kill_and_restart(reader: Reader) -> None:
-    """Play an experiment that has no scene, such as one that an instructor has added.
+    """Play an experiment that has no scene, such as one that an instructor has added or adapted.
 
     The victim is the first process to the right of a server, because it works for that server, or else the last part.
     In a simulated world, it is the leader.

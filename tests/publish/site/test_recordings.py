@@ -17,7 +17,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from labsupport import locations
 from labsupport.errors import LabError
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, redaction, scenes
+from labsupport.publish.site import recordings, redaction, scene_cells, scenes
 from tests.waiting import until
 
 SOLUTION_LINE = "return sum(number * number for number in numbers) if 1 < 2 else None"
@@ -216,6 +216,21 @@ def test_a_live_experiment_is_recorded_with_a_kill_and_a_restart(course):
     assert "data-do=" not in page
 
 
+LIVE = (
+    "panel = labsupport.Panel(labsupport.World(labsupport.Node))\n"
+    "button = ipywidgets.Button(description='Crash')\n"
+    "button.on_click(lambda _: panel.order('kill', 'n1'))\n"
+    "panel.challenge('Stop n1', lambda _: panel.rows()[0].state == 'stopped')\n"
+    "panel.play(button)\n"
+)
+
+
+@pytest.fixture(autouse=True)
+def scenes_for_live(monkeypatch):
+    for number in ("07", "tour/1"):
+        monkeypatch.setitem(scene_cells.WRITTEN_FOR, number, (["live"], scene_cells.digest([new_code_cell(LIVE)])))
+
+
 def experiment_with(scene):
     """Return the cells of a lesson whose challenge needs a button, and whose recording runs the expression `scene`."""
     setup = (
@@ -224,14 +239,7 @@ def experiment_with(scene):
         "reader.TIMEOUT_S = 0\n"
         f"scenes.SCENES['07'] = scenes.SCENES['tour/1'] = lambda reader: ({scene}, reader.show('The end.'))"
     )
-    live = (
-        "panel = labsupport.Panel(labsupport.World(labsupport.Node))\n"
-        "button = ipywidgets.Button(description='Crash')\n"
-        "button.on_click(lambda _: panel.order('kill', 'n1'))\n"
-        "panel.challenge('Stop n1', lambda _: panel.rows()[0].state == 'stopped')\n"
-        "panel.play(button)"
-    )
-    return {"setup": setup, "live": live}
+    return {"setup": setup, "live": LIVE}
 
 
 def test_a_recording_that_meets_its_challenge_is_cached_until_the_scenes_change(course, capsys, monkeypatch, tmp_path):
@@ -265,4 +273,34 @@ def test_a_lessons_unmet_challenge_is_listed_and_shown_without_a_tick(course, ca
     course.write(experiment_with("None"))
     assert '<span class="lab-challenge">' in html_of(course.record()["live"])
     assert re.match(r"Lesson 07: .* the challenge 'Stop n1' is not met\.$", capsys.readouterr().err)
+    assert list(course.cache.rglob("*")) == []
+
+
+@pytest.mark.parametrize("cell_id", ["live", "added"])
+def test_an_instructors_experiment_gets_no_scene_and_does_not_stop_the_build(course, capsys, cell_id):
+    own = LIVE.replace("Crash", "Stop").replace("'stopped'", "'paused'")
+    course.write(experiment_with("reader.press('Crash')") | {cell_id: own})
+    cells = course.record(catalogue.TOUR[0])
+    assert "We restart n3." in html_of(cells[cell_id])
+    assert ("The end." in html_of(cells["live"])) == (cell_id == "added")
+    assert capsys.readouterr().err.endswith(f"describes: in cell '{cell_id}', the challenge 'Stop n1' is not met.\n")
+    assert list(course.cache.rglob("*")) == []
+
+
+def test_sliders_whose_function_raises_show_the_frames_before_the_error(course, capsys):
+    sliders = "labsupport.Sliders(lambda n: (labsupport.World(labsupport.Node), {'share': 1 / (4 - n)}), n=(0, 4))"
+    course.write({"setup": "import labsupport", "own": sliders})
+    assert re.findall(r'lab-frame-caption">([^<]*)', html_of(course.record()["own"])) == ["n 0", "n 2"]
+    assert "in cell 'own', a slider's move has raised ZeroDivisionError" in capsys.readouterr().err
+
+
+def test_a_panels_scene_that_times_out_is_listed_and_not_cached(course, capsys, monkeypatch):
+    setup = "import labsupport\nlabsupport.publish.site.twins.SCENE_TIMEOUT_S = 0"
+    panel = "labsupport.Panel(labsupport.World(labsupport.Node))"
+    monkeypatch.setitem(scene_cells.WRITTEN_FOR, "00", (["panel"], scene_cells.digest([new_code_cell(panel)])))
+    course.write({"setup": setup, "panel": panel, "added": f"{panel}  # This one has no scene."})
+    cells = course.record(catalogue.lesson("00"))
+    assert "The state of the nodes when the cell ran." in html_of(cells["panel"])
+    (listed,) = re.findall("in cell .*?[;.]$", capsys.readouterr().err)
+    assert re.fullmatch(r"in cell 'panel', the nodes of [^;]* did not agree on a leader within 0 seconds\.", listed)
     assert list(course.cache.rglob("*")) == []

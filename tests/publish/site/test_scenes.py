@@ -4,7 +4,7 @@ import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, scenes
+from labsupport.publish.site import recordings, scene_cells, scenes, twins
 from tests.lessons import test_live_servers
 from tests.lessons.kernel import scratch  # noqa: F401
 
@@ -15,6 +15,19 @@ def test_exactly_the_notebooks_with_a_challenge_have_a_scene():
     notebooks = {one.number: catalogue.solved_notebook(one) for one in (*catalogue.TOUR, *catalogue.lessons())}
     with_challenge = [number for number, path in notebooks.items() if ".challenge(" in path.read_text("utf-8")]
     assert sorted([*scenes.SCENES, *scenes.SETTINGS]) == sorted(with_challenge)
+    assert sorted(scene_cells.WRITTEN_FOR) == sorted([*with_challenge, *twins.PANEL_SCENES])
+
+
+@pytest.mark.parametrize("lesson", [*catalogue.TOUR, *catalogue.lessons()], ids=lambda lesson: lesson.number)
+def test_a_scene_was_written_for_the_present_code_of_its_experiment(lesson):
+    notebook = nbformat.read(catalogue.solved_notebook(lesson), 4)
+    played = scene_cells.played(lesson.number, notebook)
+    if lesson.number in scene_cells.WRITTEN_FOR:
+        ids, expected = scene_cells.WRITTEN_FOR[lesson.number]
+        assert scene_cells.digest([cell for cell in notebook.cells if cell.id in ids]) == expected
+        assert played.id == ids[-1]
+        notebook.cells.remove(played)
+    assert scene_cells.played(lesson.number, notebook) is None
 
 
 @pytest.mark.long
