@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import nbformat
 import psutil
@@ -17,7 +18,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from labsupport import locations
 from labsupport.errors import LabError
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, redaction, scene_cells, scenes
+from labsupport.publish.site import recordings, redaction, scene_cells
 from tests.waiting import until
 
 SOLUTION_LINE = "return sum(number * number for number in numbers) if 1 < 2 else None"
@@ -242,16 +243,37 @@ def experiment_with(scene):
     return {"setup": setup, "live": LIVE}
 
 
-def test_a_recording_that_meets_its_challenge_is_cached_until_the_scenes_change(course, capsys, monkeypatch, tmp_path):
+def test_a_recording_that_meets_its_challenge_is_cached(course, capsys, monkeypatch):
     course.write(experiment_with("reader.press('Crash')"))
     assert "lab-challenge lab-met" in html_of(course.record(catalogue.TOUR[0])["live"])
     assert capsys.readouterr().err == ""
     monkeypatch.setattr(catalogue, "solved_notebook", lambda lesson: course.notebook)
     assert recordings.is_recorded(catalogue.TOUR[0], course.cache)
 
-    (tmp_path / "scenes.py").write_text("# Another scene.")
-    monkeypatch.setattr(scenes, "__file__", str(tmp_path / "scenes.py"))
-    assert not recordings.is_recorded(catalogue.TOUR[0], course.cache)
+
+@pytest.mark.parametrize(
+    ("name", "reruns"),
+    [
+        ("labsupport/publish/site/scenes.py", True),
+        ("labsupport/view/panels/system.css", True),
+        ("lessons/idl/cards.proto", True),
+        ("labsupport/view/__pycache__/looks.pyc", False),
+        ("labsupport/publish/site/book/static/book.css", False),
+        ("lessons/CONCEPTS.md", False),
+    ],
+)
+def test_only_a_file_that_shapes_the_outputs_reruns_a_lesson(course, monkeypatch, tmp_path, name, reruns):
+    lesson = catalogue.lesson("07")
+    monkeypatch.setattr(recordings, "_run", lambda lesson, solved: {})
+    monkeypatch.setattr(catalogue, "solved_notebook", lambda lesson: course.notebook)
+    monkeypatch.setattr(recordings, "locations", SimpleNamespace(COURSE=tmp_path, PACKAGE=tmp_path / "labsupport"))
+    file = tmp_path / name
+    file.parent.mkdir(parents=True)
+    file.write_text("before")
+    course.write({"only": "1"})
+    course.record()
+    file.write_text("after")
+    assert recordings.is_recorded(lesson, course.cache) != reruns
 
 
 @pytest.mark.parametrize(
