@@ -9,7 +9,7 @@ import pytest
 from labsupport import LiveChart
 from labsupport.observe.traffic import Traffic
 from labsupport.view import open_views
-from labsupport.view.panels import experiment, parts
+from labsupport.view.panels import experiment, parts, system_map
 
 
 @pytest.fixture
@@ -63,3 +63,10 @@ def test_a_view_closes_only_those_of_an_earlier_run_of_its_cell(monkeypatch):
 
     with chart_of("a", 1) as earlier, chart_of("b", 2) as other, chart_of("a", 3) as first, chart_of("a", 3) as second:
         assert [chart for chart in (earlier, other, first, second) if chart._readings._closed.is_set()] == [earlier]
+
+
+def test_a_wires_label_stays_text_and_can_break_before_its_arguments():
+    wire = system_map.Wire(("client", "server"), 'Greet("<b>Ann</b> <wbr>")', is_cut=None)
+    page = system_map.SystemMap({"client": (0, 0), "server": (1, 0)}, clickable=True).html([], [wire], [])
+    arguments = "&quot;&lt;b&gt;Ann&lt;/b&gt; &lt;wbr&gt;&quot;"
+    assert f'title="Greet({arguments})">Greet(<wbr>{arguments})</span>' in page
