@@ -147,13 +147,18 @@ def search(page, query):
 
 
 @pytest.mark.parametrize(
-    ("query", "heading"), [("00.1", "Exercise 00.1"), ("exercise 10.2", "Exercise 10.2"), ("t.1", "Task T.1")]
+    ("query", "heading"),
+    [("00.1", "Exercise 00.1"), ("0.1", "Exercise 00.1"), ("exercise 10.2", "Exercise 10.2"), ("t.1", "Task T.1")],
 )
 def test_search_finds_an_exercise_by_its_id(open_page, query, heading):
     page = open_page("")
     search(page, query).first.get_by_role("link").click()
     expect(page.get_by_role("heading", name=heading).first).to_be_in_viewport()
     expect(page.locator("span.highlighted", has_text=re.compile("^t$", re.IGNORECASE))).to_have_count(0)
+
+
+def test_a_number_that_is_also_an_exercises_id_hides_no_other_result(open_page):
+    expect(search(open_page(""), "timeout 0.1").filter(has_text="Consensus with Raft").first).to_be_visible()
 
 
 @pytest.mark.parametrize("query", ["quorum", "ping", "leader", "retry idempotent"])

@@ -1,7 +1,7 @@
 // Adapt Sphinx's search. It finds an exercise by its ID, and it previews, opens and highlights passages of the text.
 /* global Search, SphinxHighlight, _highlightText */
 (() => {
-  const EXERCISE_ID = /\b(?:\d\d|t)\.\d+\b/i;
+  const EXERCISE_ID = /\b(?:\d\d?|t)\.\d+\b/i;
   const EXERCISE_SCORE = 100; // Sphinx gives a matching title 15.
   const PREVIEW_LENGTH = 240;
   const HIGHLIGHTED_KEY = "sphinx_highlight_terms";
@@ -69,8 +69,9 @@
       return [query, stems, excluded, highlighted, objects];
     };
     Search._performSearch = (query, ...terms) => {
-      const exercises = exercisesWith(query.match(EXERCISE_ID)?.[0].toLowerCase() ?? "");
-      return exercises.length ? exercises : _performSearch(query, ...terms);
+      const id = query.match(EXERCISE_ID)?.[0].toLowerCase().replace(/^\d\./, "0$&") ?? "";
+      // The number may also be a version or a duration. Sphinx shows the last result first.
+      return [..._performSearch(query, ...terms), ...exercisesWith(id)];
     };
     Search.makeSearchSummary = (html, stems, anchor) => {
       return anchor ? makeSearchSummary(html, stems, anchor) : previewOfPassage(html, stems);
