@@ -123,7 +123,7 @@ def test_the_output_of_an_earlier_case_says_so(judge, cases, shown):
 def test_output_that_has_no_times_is_not_presented_as_that_of_a_later_case(first):
     cases = (("first", first), ("second", "failed"))
     verdict = Verdict("T.1", Outcome.FAIL, "it is wrong", printed="hello", situations=cases)
-    assert ("earlier test cases" in VerdictCard(verdict).text()) == (first == "passed")
+    assert ("other test cases" in VerdictCard(verdict).text()) == (first == "passed")
 
 
 def crash_and_linger(given, tell):

@@ -19,6 +19,7 @@ from labsupport.observe.child import tape
 from labsupport.observe.child.fork_server import ForkServer
 from labsupport.observe.child.recording import entries, snapshots
 from labsupport.observe.record import assembly, folding, text
+from labsupport.observe.record.output import EARLIER, FAILING
 from labsupport.services import Redis
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run import diagram
@@ -504,7 +505,8 @@ def test_only_the_failing_case_is_shown_with_the_exception_that_an_earlier_one_l
         "check: sends SIGTERM to ann",
         "ann, line 3 prints: late",
     )
-    assert verdict.printed == "early\nlate\n" and verdict.record.output == (verdict.printed if has_lines else "")
+    assert verdict.printed == "early\nlate\n"
+    assert verdict.record.output == (f"{EARLIER}early\n{FAILING}late\n" if has_lines else "")
     steps = [step.events[0][0] for step in RunViewer.of(verdict).run.steps]
     assert ("ann, line 5 prints: early" in steps) == has_lines
 
