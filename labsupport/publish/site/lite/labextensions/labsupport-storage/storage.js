@@ -45,6 +45,8 @@
   // Return a stored file as a notebook, or null if it has no text to keep. Any file may be stored in any format.
   function notebookIn(path, { type, content, format }) {
     if (type === "directory" || !content) return null;
+    // Decoding a large file would stall the page. A character takes at most four in Base64.
+    if (!isNotebook(path) && content.length > 4 * MAX_TEXT_FILE_LENGTH) return null;
     const decoded = () => new TextDecoder().decode(Uint8Array.from(atob(content), (byte) => byte.charCodeAt(0)));
     const text = format === "base64" ? decoded() : content;
     if (isNotebook(path)) return typeof text === "string" ? JSON.parse(text) : text;
