@@ -276,6 +276,17 @@ def test_only_a_file_that_shapes_the_outputs_reruns_a_lesson(course, monkeypatch
     assert recordings.is_recorded(lesson, course.cache) != reruns
 
 
+def test_the_cache_keeps_only_each_notebooks_latest_recordings(course, monkeypatch):
+    monkeypatch.setattr(recordings, "_run", lambda lesson, solved: {})
+    monkeypatch.setattr(catalogue, "solved_notebook", lambda lesson: course.notebook)
+    for number in range(recordings.KEPT_RECORDINGS + 2):
+        course.write({"only": str(number)})
+        course.record(catalogue.lesson("07" if number else "01"))
+        assert recordings.is_recorded(catalogue.lesson("07" if number else "01"), course.cache)
+    kept = sorted(path.name[:2] for path in course.cache.rglob("*.json"))
+    assert kept == ["01"] + ["07"] * recordings.KEPT_RECORDINGS
+
+
 @pytest.mark.parametrize(
     ("scene", "reason"),
     [
