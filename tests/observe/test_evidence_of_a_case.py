@@ -156,7 +156,9 @@ def test_a_process_that_crashed_in_an_earlier_case_is_marked_at_its_exception(tm
     verdict = run_check(own(Trying.check, takes=("work",)), Answer.from_file(("work",), path), seed=1)
     [line] = marked(verdict)
     assert "AttributeError" in line
-    assert "in an earlier test case" in line if has_traffic else assembly.START_OF_LAST_CASE in verdict.evidence
+    # If the case ends before the process has exited, it has no events of its own, and the earlier case is shown whole.
+    below = verdict.evidence[verdict.evidence.index(line) :]
+    assert "in an earlier test case" in line or (not has_traffic and assembly.START_OF_LAST_CASE in below)
 
 
 def test_a_routine_message_is_neither_the_end_of_a_process_nor_the_start_of_a_timeout():
