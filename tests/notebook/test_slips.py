@@ -114,6 +114,15 @@ def test_a_function_that_is_unused_because_of_a_typo_is_suggested():
     assert "You probably meant `majority`" in slip.text
 
 
+@pytest.mark.parametrize("edit", ["", "# This is my version.\n"])
+def test_a_lessons_cell_whose_helper_the_answer_calls_is_blamed_only_after_an_edit(edit):
+    notebook = json.loads(catalogue.solved_notebook(catalogue.TOUR[3]).read_bytes())
+    [given] = ["".join(cell["source"]) for cell in notebook["cells"] if cell["id"] == "partition-of"]
+    code = Code({"given": f"{edit}{given}\n", "own": "def put(stores, key, value):\n    connect(shard_of(key, 3))\n"})
+    blamed = {slip.file for slip in slips.in_source(catalogue.find("T.4"), code)}
+    assert blamed == ({"own", "given"} if edit else {"own"})
+
+
 def test_slips_and_stale_cells_in_a_notebook():
     echoer = "class Echoer(Node):\n    def on_echo(self, message, sender, ctx):\n        "
     check = 'print(check("00.1", Echoer), "END")'

@@ -5,8 +5,8 @@ A check sees only behavior, and a missing ``await`` behaves like a missing call.
 code raised. The rules in `exceptions`, `names`, `recorded`, `statements` and `values` know no particular exercise.
 
 Most answers are unfinished, so a rule needs a line that is wrong as it stands. An unused variable, or a timer that is
-not set yet, proves nothing. The rules that only read the source never blame a line of the starter. A rule
-states the type of a value only if the run has recorded it, or if it is a literal.
+not set yet, proves nothing. The rules that only read the source never blame the starter or a cell of the
+lesson. A rule states the type of a value only if the run has recorded it, or if it is a literal.
 
 Only a defect that Python reported during the run, such as a NameError, replaces the check's diagnosis. Any other slip
 may be unrelated to the failure. It comes before the diagnosis if it is *certain* or raised the exception that ended the
@@ -125,4 +125,6 @@ def in_source(exercise: Exercise, code: Code) -> list[Slip]:
         return []
     lines = [line for source in code.sources.values() for line in source.splitlines()]
     written = collections.Counter(lines) - collections.Counter(vocabulary.supplied)
-    return [slip for slip in slips if slip.source in written]
+    # The answer may call a helper of the lesson, whose cell has other statements too.
+    given = {file for file, source in code.sources.items() if source.strip() in vocabulary.given_cells}
+    return [slip for slip in slips if slip.source in written and slip.file not in given]

@@ -30,6 +30,7 @@ class Vocabulary:
         notes: The keyword arguments of each note that the statement requires.
         fields: The fields of each message class, in order.
         supplied: The lines of the exercise's starter code.
+        given_cells: The text of the lesson's other code cells, without white space around it.
     """
 
     required: set[str]
@@ -41,6 +42,7 @@ class Vocabulary:
     notes: dict[str, list[str]]
     fields: dict[str, list[str]]
     supplied: list[str]
+    given_cells: set[str]
 
     @staticmethod
     def of(exercise: Exercise) -> Vocabulary:
@@ -81,6 +83,7 @@ def _read(exercise_id: str) -> Vocabulary:
         notes={name: re.findall(r"(\w+)=", rest) for name, rest in notes},
         fields=fields,
         supplied=starters.of_lesson(lesson).get(exercise_id, "").splitlines() if lesson and cells else [],
+        given_cells={source.strip() for source in code.sources.values()},
     )
 
 
