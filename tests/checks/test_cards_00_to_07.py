@@ -134,6 +134,14 @@ def test_the_run_opens_at_the_first_lookup_for_a_canceled_call(judge, tmp_path):
     assert "Locally cancelled" not in VerdictCard(verdict).text()
 
 
+@pytest.mark.long
+def test_the_run_opens_at_the_first_attempt_with_a_reused_number(judge, tmp_path):
+    verdict = stored_verdict("02.3/one_number_for_two_deposits-number_reused_after_giving_up", judge, tmp_path)
+    opening = verdict.record.opening
+    assert opening is next(event for event in verdict.record.events if event.text == opening.text)
+    assert opening.text.startswith("Deposit("), VerdictCard(verdict).text()
+
+
 def test_a_card_does_not_guess_which_of_two_primary_owners_is_right(judge, tmp_path):
     verdict = stored_verdict("07.1/unnamed-sorted_owners", judge, tmp_path)
     assert "the first of five owners" in verdict.summary and not verdict.expected, VerdictCard(verdict).text()

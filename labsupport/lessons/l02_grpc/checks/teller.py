@@ -141,6 +141,7 @@ class TellerStage(RpcStage):
         self.client_id = self.client_id or next((order[0] for _, order, _ in calls), "")
         expected = [self.client_id or self.client, account, amount]
         numbers = [number for number, _, _ in calls]
+        first_attempt = next(filter(self.calling("Deposit"), self.events), None)
         last_attempt = self.last_sent(about="Deposit(")
         timeouts_s = [call_timeout_s for _, _, call_timeout_s in calls] or [timeout_s]
         self.must(
@@ -197,7 +198,7 @@ class TellerStage(RpcStage):
             sentence="a new deposit reused an earlier number, so the bank cannot distinguish it from a duplicate",
             expected=f"a number higher than {last_applied}",
             got=numbers,
-            at=last_attempt,
+            at=first_attempt,
         )
         self.must(
             first <= next_number or next_number == 1,  # A Teller may continue from a number that it has saved.

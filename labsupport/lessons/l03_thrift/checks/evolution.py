@@ -110,7 +110,7 @@ class EvolutionStage(Stage):
         self.fields = report["fields"]
         self.results = report["met"]
         self.field_list = ", ".join(f"{number}: {kind} {name}" for name, (number, kind) in self.fields.items())
-        self.wire.note(f"your Order: {self.field_list}")
+        self.wire.note(f"the IDs, types and names of your Order's fields are {self.field_list}")
 
     def must_lack_field(self, name: str, requirement: int) -> None:
         self.must(
