@@ -147,7 +147,7 @@ class MirrorCheck(Stage):
         early_mirror = self.launch("an early mirror", run_without_etcd, url=url, attempts=FAILED_ATTEMPTS)
         self.write("apples", "7")
         self.must_catch_up(after="stock/apples was created", requirement=3)
-        self.wire.show("check: from now on, every connection to etcd breaks as soon as it carries data")
+        self.wire.show("check: from now on, every connection to etcd breaks when it carries data, which is lost")
         self.proxy.cut_after(1)
         self.delete("")
         began = time.monotonic()
