@@ -227,7 +227,9 @@ def test_the_reworded_passages_are_in_the_published_notebook(site, number):
 
 @pytest.mark.long
 def test_the_raft_experiment_is_recorded_in_the_book_and_played_without_threads(open_page):
-    expect(open_page("lessons/10_raft.html").locator('[data-kind="world"]')).to_contain_text("We kill n1.")
+    recording = open_page("lessons/10_raft.html").locator('[data-kind="world"]')
+    recording.get_by_role("button", name="Last").click()
+    expect(recording.locator(".lab-met:visible")).to_have_count(3)
     notebook = open_lesson(open_page, "10")
     notebook.run("live")
     view = notebook.page.locator(".lab-experiment")
