@@ -123,6 +123,15 @@ def test_a_lessons_cell_whose_helper_the_answer_calls_is_blamed_only_after_an_ed
     assert blamed == ({"own", "given"} if edit else {"own"})
 
 
+def test_a_misspelled_key_is_blamed_where_it_is_saved_if_the_lesson_loads_it():
+    notebook = json.loads(catalogue.solved_notebook(catalogue.lesson("11")).read_bytes())
+    sources = ["".join(cell["source"]) for cell in notebook["cells"] if cell["cell_type"] == "code"]
+    [given] = [source for source in sources if 'ctx.load("current_epoch"' in source]
+    code = Code({"given": given, "own": "def adopt(ctx, epoch):\n    ctx.save(current_epoc=epoch)\n"})
+    [slip] = slips.in_source(catalogue.find("11.2"), code)
+    assert slip.file == "own" and "saves `current_epoc`" in slip.text
+
+
 def test_slips_and_stale_cells_in_a_notebook():
     echoer = "class Echoer(Node):\n    def on_echo(self, message, sender, ctx):\n        "
     check = 'print(check("00.1", Echoer), "END")'

@@ -126,5 +126,5 @@ def in_source(exercise: Exercise, code: Code) -> list[Slip]:
     lines = [line for source in code.sources.values() for line in source.splitlines()]
     written = collections.Counter(lines) - collections.Counter(vocabulary.supplied)
     # The answer may call a helper of the lesson, whose cell has other statements too.
-    given = {file for file, source in code.sources.items() if source.strip() in vocabulary.given_cells}
+    given = {file for file, source in code.sources.items() if vocabulary.is_given(source)}
     return [slip for slip in slips if slip.source in written and slip.file not in given]

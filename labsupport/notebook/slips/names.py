@@ -79,7 +79,9 @@ def saved_keys(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:
     for key in sorted(saved.keys() - loaded.keys()):
         if other := misspelling_of(key, loaded):
             text = f'Your code loads `"{other}"`, but saves `{key}`, which it never loads. Use the same name for both.'
-            yield code.slip(loaded[other] if other in never_saved else saved[key], text)
+            at_load = code.slip(loaded[other], text)
+            is_given = vocabulary.is_given(code.sources[at_load.file])
+            yield at_load if other in never_saved and not is_given else code.slip(saved[key], text)
 
 
 def timers(code: Code, vocabulary: Vocabulary) -> Iterator[Slip]:

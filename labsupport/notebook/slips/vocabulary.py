@@ -48,6 +48,10 @@ class Vocabulary:
     def of(exercise: Exercise) -> Vocabulary:
         return _read(exercise.id)
 
+    def is_given(self, source: str) -> bool:
+        """Return whether a cell is one of the lesson's, which the learner has not edited."""
+        return source.strip() in self.given_cells
+
 
 @functools.cache
 def _read(exercise_id: str) -> Vocabulary:
