@@ -271,7 +271,7 @@ class EvolutionStage(Stage):
         mentioned = list(map(int, NUMBER.findall(comments)))
         taken = [*mentioned, *(number for number, _ in self.fields.values())]
         free = next(number for number in itertools.count(1) if number not in taken)
-        self.wire.note(f"check: a developer picks the lowest ID that no field or comment in the schema has: {free}")
+        self.wire.note(f"check: a developer picks the lowest ID that is in neither Order nor an IDL comment: {free}")
         self.must(
             free != COUPON_ID,
             misconception="removed_without_reserving",
