@@ -32,7 +32,7 @@ def of_lesson(lesson: Lesson) -> dict[str, str]:
 
 
 def is_released(source: str) -> bool:
-    """Return whether `source` is an exercise cell as an earlier release gave it out."""
+    """Return whether `source` is an exercise cell as a release gave it out."""
     return versions.cell_digest({"cell_type": "code", "source": source}) in _released_digests()
 
 

@@ -1,7 +1,7 @@
 """Record hashes of the unedited course files, so that updating the course can detect a learner's changes.
 
 A version is the digest of a file and, for a notebook, the digest of each cell. `released_versions.json` holds the
-versions of lessons/ in the releases that kept no such record. To add the lessons of another copy of the course, run:
+versions of lessons/ in every release, including this one. To add the lessons of another copy of the course, run:
 
     python3 -m labsupport.publish.versions PATH/TO/COURSE
 """
@@ -63,7 +63,7 @@ def extend(known: Versions, more: Versions) -> None:
 
 
 def released() -> Versions:
-    """Return the file versions of earlier releases, which are stored in the package."""
+    """Return the file versions of all releases, which are stored in the package."""
     return json.loads(RELEASED_FILE.read_text("utf-8"))
 
 
