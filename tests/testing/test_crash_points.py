@@ -149,7 +149,10 @@ def test_the_explanation_is_bounded_and_only_a_failing_sweep_has_one(fault_lab):
         sections = sweep("store.incr('total'); [store.set(f'key-{n}', n) for n in range(100)]")
     lines = sections["Captured first fault"].splitlines()
     assert len(lines) <= MAX_EVENTS + 3 and "not shown" in lines[-1]
-    assert sum("INCRBY total" in line for line in lines[1:]) == 2
+    # The sweep starts where it saw the result change, which on a busy machine is long after the first INCRBY.
+    kill = lines.index(f"  {KILLED}")
+    assert lines[kill - 1].endswith("(lost)") and lines[kill + 1] == f"  {RESTARTED}"
+    assert "INCRBY total" in lines[kill + 2]
 
 
 SWEEP = """
