@@ -26,6 +26,7 @@ RENAMED = re.sub(r"\bkey\b", "item", re.sub(r"\bplace\b", "where", re.sub(r"\bri
 RENAMED = RENAMED.replace("    ring", "    # I thought of this\n\n    ring").replace("import bisect, hashlib\n", "")
 # Stored answers of which one is an edited copy of the other. The search is right to report them.
 VARIANTS = {
+    ("ack_wait_of_an_hour", "longer_ack_wait"),
     ("backoff_capped_at_20_ms", "capped_backoff"),
     ("in_a_transaction", "transaction_in_small_batches"),
     ("keeps_ids_for_a_day", "lock_for_an_hour"),
