@@ -66,7 +66,7 @@ class Scene:
     def describe_inputs(self) -> list[str]:
         """Return the line of evidence that tells the last case's generated inputs, if it has any."""
         described = "; ".join(f"{name}: {value}" for name, value in self.inputs.items())
-        return [f"check: the inputs of this run were {described}"] if described else []
+        return [f"check: used these inputs in this run ({described})"] if described else []
 
     def end(self) -> None:
         """Note that the current test case has been decided, unless that has been noted already."""
