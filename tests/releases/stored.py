@@ -1,7 +1,7 @@
 """Unpack the archived files of a release.
 
 This folder holds each release's files under its commit, so the tests need no Git history. Never edit these copies.
-e7fed467/resubmitted_term.tar.xz is a results folder for tests/grading/test_versions.py.
+The archives named *_term.tar.xz hold results folders with resubmissions and decisions, for tests/grading/.
 To add a release:
 
 1. Create COMMIT/files.tar.xz. It holds the release's solutions/*.ipynb at its top, tour/, and idl/ if that has changed.
@@ -58,6 +58,7 @@ RELEASES = (
     Release("1.7.0", "b34085e9", 3, 6, 2),
     Release("1.8.0", "199ea30b", 3, 6, 2),
     Release("1.9.0", "e7fed467", 3, 6, 2),
+    Release("2.0.0", "c79442e1", 3, 7, 2),
 )
 LAST_RELEASE = RELEASES[-1].commit
 

@@ -37,6 +37,7 @@ TOTAL_POINTS = {
     "b34085e9": 306,
     "199ea30b": 306,
     "e7fed467": 306,
+    "c79442e1": 306,
 }
 # The cells of the first release have other IDs.
 NOTEBOOKS = [path for release in [*TOTAL_POINTS][1:] for path in sorted(files_of(release).glob("[0-9]*.ipynb"))]

@@ -17,7 +17,18 @@ from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import LAST_RELEASE, files_of, label_of, name_of, release_of, solved_notebooks, tour_of
 
-RELEASES = ("090d672", "308d9e2d", "57ba8c3f", "26eb0237", "6d70f25b", "e0ac5953", "b34085e9", "199ea30b", "e7fed467")
+RELEASES = (
+    "090d672",
+    "308d9e2d",
+    "57ba8c3f",
+    "26eb0237",
+    "6d70f25b",
+    "e0ac5953",
+    "b34085e9",
+    "199ea30b",
+    "e7fed467",
+    "c79442e1",
+)
 SOLVED = [path for release in RELEASES for path in solved_notebooks(release)]
 every_notebook = pytest.mark.parametrize("solved", SOLVED, ids=label_of)
 
