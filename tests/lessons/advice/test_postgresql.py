@@ -1,0 +1,168 @@
+"""A shop that follows lesson 15's advice on PostgreSQL sells each order's bicycle once, and leaves no row locked."""
+
+import contextlib
+import functools
+import itertools
+import signal
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from labsupport import PostgreSQL
+from labsupport.lessons.l15_transactions.process import run_in_process
+from tests.lessons.test_rpc_and_messaging_advice import definitions
+from tests.waiting import LIMIT_S, until
+
+TIME_LIMITS = "?connect_timeout=2&options=-c%20lock_timeout%3D500ms"
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with PostgreSQL(nodes=2).start(external=False) as servers:
+        yield servers
+
+
+class Shop:
+    """The lesson's coordinator and recovery procedure, with the retries that its advice adds."""
+
+    def __init__(self, postgres):
+        import psycopg
+
+        self.psycopg = psycopg
+        self.bank, self.depot = postgres.nodes
+        self.execute = definitions("15", "sitting-3-setup").execute
+        given = {"psycopg": psycopg, "execute": self.execute, "bank": self.bank, "depot": self.depot}
+        self.lesson = definitions("15", "coordinator", **given)
+        self.urls = {"bank": self.bank.url + TIME_LIMITS, "depot": self.depot.url + TIME_LIMITS}
+        self.log_url = self.urls["bank"]
+        self.recover = functools.partial(definitions("15", "x-15-2").recover, self.log_url, self.urls)
+        self.failed_attempts = []
+        self.lesson.reset_shop()
+
+    def attempt(self, txid):
+        self.lesson.buy_bicycle(txid, self.log_url, *self.urls.values())
+
+    def recover_own(self, txid):
+        """Try to log an abort, apply the decision that the log then holds, and return it."""
+        errors, sql = self.psycopg.errors, self.psycopg.sql
+        with self.psycopg.connect(self.log_url, autocommit=True) as log:
+            log.execute("INSERT INTO decisions VALUES (%s, 'abort') ON CONFLICT DO NOTHING", [txid])
+            (decision,) = log.execute("SELECT decision FROM decisions WHERE txid = %s", [txid]).fetchone()
+        statement = sql.SQL("COMMIT PREPARED {}" if decision == "commit" else "ROLLBACK PREPARED {}")
+        for url in self.urls.values():
+            # The regular recovery finishes the part on a participant that is down now.
+            with (
+                contextlib.suppress(errors.UndefinedObject, errors.OperationalError),
+                self.psycopg.connect(url, autocommit=True) as participant,
+            ):
+                participant.execute(statement.format(f"shop:{txid}"))
+        return decision
+
+    def buy(self, order):
+        deadline = time.monotonic() + LIMIT_S
+        for number in itertools.count(1):
+            assert time.monotonic() < deadline, f"{order} was never completed"
+            txid = f"{order}:{number}"
+            try:
+                return self.attempt(txid)
+            except self.psycopg.Error:
+                self.failed_attempts.append(txid)
+                if self.recover_own(txid) == "commit":
+                    return None
+            time.sleep(min(0.01 * number, 0.1))
+
+    def prepared(self):
+        return self.lesson.prepared_on(self.bank) + self.lesson.prepared_on(self.depot)
+
+    def sales(self):
+        """Return the numbers of payments and of bicycles that left the depot."""
+        [(balance,)] = self.execute(self.bank, "SELECT balance FROM accounts")
+        [(quantity,)] = self.execute(self.depot, "SELECT quantity FROM stock")
+        return (100 - balance) // 30, 5 - quantity
+
+    def fail_once_at_the_depot(self):
+        """Make the next update of the stock end in a serialization failure, as a concurrent sale does."""
+        for statement in (
+            "DROP SEQUENCE IF EXISTS updates",
+            "CREATE SEQUENCE updates",
+            """CREATE OR REPLACE FUNCTION conflict() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+               IF nextval('updates') = 1 THEN RAISE serialization_failure; END IF; RETURN NEW; END $$""",
+            "CREATE TRIGGER conflict BEFORE UPDATE ON stock FOR EACH ROW EXECUTE FUNCTION conflict()",
+        ):
+            self.execute(self.depot, statement)
+
+
+@pytest.fixture
+def shop(postgres):
+    postgres.recover()
+    return Shop(postgres)
+
+
+def test_a_retry_under_the_same_id_blocks_on_itself_and_then_leaves_both_rows_locked(shop):
+    errors = shop.psycopg.errors
+    shop.fail_once_at_the_depot()
+    with pytest.raises(errors.SerializationFailure):
+        shop.attempt("order-1")
+    with pytest.raises(errors.LockNotAvailable):
+        shop.attempt("order-1")
+    shop.recover()
+    with pytest.raises(errors.UniqueViolation):
+        shop.attempt("order-1")
+    assert (shop.prepared(), shop.sales()) == (["shop:order-1"] * 2, (0, 0))
+
+
+def test_numbered_attempts_sell_once_also_if_the_whole_request_is_repeated(shop):
+    shop.fail_once_at_the_depot()
+    for _ in range(2):
+        shop.buy("order-1")
+        assert (shop.prepared(), shop.sales()) == ([], (1, 1))
+    assert shop.failed_attempts == ["order-1:1"] * 2
+
+
+def test_for_update_locks_the_rows_of_a_sum_only_if_the_program_adds_them_up(shop):
+    errors = shop.psycopg.errors
+    with shop.psycopg.connect(shop.bank.url) as connection:
+        with pytest.raises(errors.FeatureNotSupported), connection.transaction():
+            connection.execute("SELECT sum(balance) FROM accounts FOR UPDATE")
+        assert sum(row[0] for row in connection.execute("SELECT balance FROM accounts FOR UPDATE")) == 100
+        with pytest.raises(errors.LockNotAvailable):
+            shop.attempt("order-1")
+
+
+def test_a_shop_that_follows_the_whole_checklist_sells_each_order_once(shop):
+    is_closed = threading.Event()
+
+    def recover_regularly():
+        while not is_closed.wait(0.2):
+            shop.recover()
+
+    # A coordinator is killed after its commit point, and an operator restarts the server that it left locked.
+    status = run_in_process(shop.lesson.buy_bicycle, "crashed:1", shop.log_url, *shop.urls.values(), crash=True)
+    assert status == -signal.SIGKILL
+    shop.depot.restart()
+
+    with ThreadPoolExecutor(8) as pool:
+        recovery = pool.submit(recover_regularly)
+        try:
+            # The customer of the killed coordinator repeats the request, and the others send theirs twice at once.
+            list(pool.map(shop.buy, ["crashed", "ann", "ann", "bob", "bob"]))
+
+            shop.depot.kill()
+            during_outage = pool.submit(shop.buy, "cyd")
+            until(lambda: "cyd:10" in shop.failed_attempts, "ten attempts to fail")
+            shop.depot.restart()
+            during_outage.result()
+
+            shop.depot.pause()
+            during_silence = pool.submit(shop.buy, "dee")
+            until(lambda: "dee:1" in shop.failed_attempts, "an attempt to time out")
+            shop.depot.resume()
+            during_silence.result()
+            shop.buy("cyd")
+            until(lambda: not shop.prepared(), "recovery to finish every transaction")
+        finally:
+            is_closed.set()
+        recovery.result()
+    assert shop.sales() == (5, 5)
