@@ -13,7 +13,9 @@ Limits: there is no TLS or authentication, the data is on one disk, and the tabl
 import argparse
 import contextlib
 import importlib
+import logging
 import os
+import random
 import re
 import shutil
 import signal
@@ -45,7 +47,12 @@ DATABASE = "inventory.sqlite"
 DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 ATTEMPT_TIMEOUT_S = 2
 TOTAL_TIMEOUT_S = 60
+INITIAL_BACKOFF_S = 0.1
+MAX_BACKOFF_S = 2
+THREADS = 8
 RETRYABLE = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.RESOURCE_EXHAUSTED)
+REFUSALS = (grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.ALREADY_EXISTS, grpc.StatusCode.FAILED_PRECONDITION)
+UNKNOWN_OUTCOME = "The outcome is unknown. Run the same command again later."
 
 
 class Inventory(services.InventoryServicer):
@@ -63,6 +70,7 @@ class Inventory(services.InventoryServicer):
         # Calls run in different threads, so each has its own connection. The block commits before the reply is sent.
         # With mode=rw, a missing file is an outage and not a new, empty database.
         with contextlib.closing(sqlite3.connect(f"file:{DATABASE}?mode=rw", uri=True, timeout=1)) as database, database:
+            database.execute("PRAGMA synchronous = EXTRA")  # The commit must survive a power failure.
             database.execute("BEGIN IMMEDIATE")  # Take the write lock before reading.
             query = "SELECT item, change, count FROM adjustments WHERE id = ?"
             if earlier := database.execute(query, (request.request_id,)).fetchone():
@@ -95,7 +103,9 @@ def serve(stopping: threading.Event) -> None:
             time.sleep(1)
 
     # By default, a second server could listen on the same port and silently take half of the connections.
-    server = grpc.server(ThreadPoolExecutor(8), options=[("grpc.so_reuseport", 0)], maximum_concurrent_rpcs=100)
+    options = [("grpc.so_reuseport", 0)]
+    # Calls within the limit wait for a thread, so a high limit would let them wait until their deadlines.
+    server = grpc.server(ThreadPoolExecutor(THREADS), options=options, maximum_concurrent_rpcs=2 * THREADS)
     services.add_InventoryServicer_to_server(Inventory(), server)
     try:
         port = server.add_insecure_port(ADDRESS)
@@ -112,20 +122,25 @@ def adjust(request: Any, stopping: threading.Event) -> None:
     # By default, gRPC would send even a local call to the proxy in https_proxy.
     options = [("grpc.enable_http_proxy", 0)] if LOCAL_HOST.search(ADDRESS) else []
     deadline = time.monotonic() + TOTAL_TIMEOUT_S
+    backoff_s = INITIAL_BACKOFF_S
     while time.monotonic() < deadline and not stopping.is_set():
         # A new channel replaces a connection that has gone silent. A long-lived client would use keepalive pings.
         with grpc.insecure_channel(ADDRESS, options=options) as channel:
             try:
                 stock = services.InventoryStub(channel).Adjust(request, timeout=ATTEMPT_TIMEOUT_S)
             except grpc.RpcError as error:
-                if error.code() not in RETRYABLE or "larger than max" in error.details():
-                    sys.exit(f"{error.code().name}: {error.details()}")
-                print(f"retrying after {error.code().name}: {error.details()}", flush=True)
+                problem = f"{error.code().name}: {error.details()}"
+                if error.code() in REFUSALS or "larger than max" in error.details():
+                    sys.exit(problem)
+                if error.code() not in RETRYABLE:
+                    sys.exit(f"{problem}\n{UNKNOWN_OUTCOME}")
+                print(f"retrying after {problem}", flush=True)
             else:
                 print(f"{stock.count} in stock")
                 return
-        time.sleep(1)
-    sys.exit(f"{ADDRESS} is unavailable, so the outcome is unknown. Run the same command again later.")
+        time.sleep(random.uniform(0, backoff_s))
+        backoff_s = min(2 * backoff_s, MAX_BACKOFF_S)
+    sys.exit(f"{ADDRESS} is unavailable. {UNKNOWN_OUTCOME}")
 
 
 def main() -> None:
@@ -140,6 +155,7 @@ def main() -> None:
     if ADDRESS.startswith(("http://", "https://")):
         parser.error(f"INVENTORY_ADDRESS is malformed: {ADDRESS!r} does not have the form host:port")
 
+    logging.basicConfig()  # Otherwise, gRPC would not show the exceptions that it catches.
     stopping = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: stopping.set())
