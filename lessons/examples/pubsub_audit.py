@@ -3,11 +3,12 @@
     python pubsub_audit.py subscribe archive
     python pubsub_audit.py publish login-1 "Ann logged in"
 
-LAB_NATS_URL holds the servers' addresses, separated by commas. Events with the same ID count as duplicates.
+LAB_NATS_URL holds the servers' addresses, separated by commas. Events with the same ID count as duplicates, so the ID
+must name one event, and not its user or order.
 
-Limits: a full stream refuses new events, so purge the ones that every subscriber has stored. A power failure can lose
-acknowledged events unless the replicas are in different zones or the servers set `sync_interval: always`. A redelivered
-event can arrive out of order.
+Limits: the stream keeps its events for later subscribers, and refuses new ones when it is full. To make room, purge it
+up to the lowest acknowledgement floor of its consumers. A power failure can lose acknowledged events unless the replicas
+are in different zones or the servers set `sync_interval: always`. A redelivered event can arrive out of order.
 """
 
 import argparse
