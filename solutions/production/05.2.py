@@ -6,7 +6,7 @@ class InvalidJob(Exception):
     """`apply` raises this exception for a job that can never succeed."""
 
 def set_aside(options, message):
-    """Store a message in the topic with the suffix ".dead", or raise an exception."""
+    """Store a message in the existing topic "<its topic>.dead", or raise an exception."""
     errors = []
 
     def on_delivery(error, _):
@@ -58,4 +58,5 @@ def consume(options, topic, apply):
                 # A rebalance or an outage can fail a commit. At worst, the job is redelivered.
                 logging.warning("The commit failed: %s", error)
     finally:
+        # To get here on SIGTERM too, install a signal handler that calls sys.exit().
         consumer.close()

@@ -5,6 +5,8 @@ from kombu import Exchange, Queue
 def application(rabbit_url, store_url, read):
     """Return a Celery application whose task "book" records each invoice exactly once."""
     app = celery.Celery("ledger", broker=rabbit_url)
+    # A retry is a new message, which the broker must confirm before the original is acknowledged.
+    app.conf.broker_transport_options = {"confirm_publish": True}
     store = redis.Redis.from_url(store_url)
 
     # Redis does not roll back, so the write that can reject the amount comes first.
@@ -22,6 +24,7 @@ def application(rabbit_url, store_url, read):
         autoretry_for=(redis.RedisError, OSError),
         retry_backoff=True,
         max_retries=8,
+        acks_on_failure=False,  # The last failure goes to the queue's dead-letter exchange, if any.
     )
     def book(invoice):
         amount = read(invoice)

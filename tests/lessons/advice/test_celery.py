@@ -1,0 +1,379 @@
+"""Each row of lesson 13's table of ways to lose a task is true, and its whole configuration loses no invoice."""
+
+import contextlib
+import re
+import textwrap
+from urllib.parse import urlsplit
+
+import pika
+import pytest
+import redis
+
+from labsupport import CeleryWorkers, RabbitMQ, Redis
+from tests.lessons.copied import cell
+from tests.waiting import LIMIT_S, until
+
+(CONFIGURATION,) = re.findall(r"```python\n(.*?)```", cell("13", "sitting-1-end"), re.DOTALL)
+
+ONLY_HARD_LIMIT = "app.conf.task_soft_time_limit = None"
+
+APPLICATION = """
+import os, signal, time
+import celery, redis
+
+app = celery.Celery("rows")
+store = redis.Redis.from_url({store_url!r})
+{configuration}
+
+def work(first_attempt=lambda: None):
+    if store.incr("attempts") == 1:
+        first_attempt()
+    store.incr("done")
+
+def disconnect():
+    raise ConnectionError
+
+@app.task(name="succeeds")
+def succeeds():
+    work()
+
+@app.task(name="slow_once")
+def slow_once():
+    work(lambda: time.sleep(3600))
+
+@app.task(name="crashes_once", default_retry_delay=1)
+def crashes_once():
+    work(lambda: os.kill(os.getpid(), signal.SIGKILL))
+
+@app.task(name="fails_once", acks_late=True, retry_backoff=True, autoretry_for={temporary_errors})
+def fails_once():
+    work(disconnect)
+
+@app.task(name="always_fails", retry_backoff=True, retry_jitter=False, autoretry_for=(ConnectionError,), max_retries=2)
+def always_fails():
+    store.incr("attempts")
+    disconnect()
+
+@app.task(name="troubled", autoretry_for=(ConnectionError,), default_retry_delay=1, max_retries=10)
+def troubled():
+    attempt = store.incr("attempts")
+    if attempt == 3:
+        os.kill(os.getpid(), signal.SIGKILL)
+    if attempt == 5:
+        raise ValueError
+    if attempt < 8:
+        disconnect()
+    store.incr("done")
+
+@app.task(name="hangs")
+def hangs():
+    store.incr("attempts")
+    time.sleep(3600)
+"""
+
+LEDGER = """
+import os, signal, time
+
+{production_version}
+
+troubles = redis.Redis.from_url({troubles_url!r})
+
+def read(invoice):
+    first_attempt = troubles.hincrby("attempts", invoice) == 1
+    if invoice == "crashes" and first_attempt:
+        os.kill(os.getpid(), signal.SIGKILL)
+    if invoice == "hangs" and first_attempt:
+        signal.signal(signal.SIGUSR1, signal.SIG_IGN)  # Only the hard time limit can end this attempt.
+        time.sleep(3600)
+    if invoice == "slow":
+        while not troubles.exists("finish"):
+            time.sleep(0.05)
+    if invoice == "invalid":
+        raise ValueError(invoice)
+    return 1
+
+app = production_application({broker_url!r}, {ledger_url!r}, read)
+app.tasks["book"].max_retries = 3  # Celery's default lets an outage outlast the retries sooner.
+"""
+
+both = pytest.mark.parametrize("advised", [False, True], ids=["defaults", "advised"])
+
+
+def producer(broker_url, advised):
+    import celery
+
+    app = celery.Celery(broker=broker_url, set_as_current=False)
+    if advised:
+        exec(CONFIGURATION, {"app": app})
+    return app
+
+
+class Site:
+    """A virtual host with a dead-letter queue, and the workers of one application."""
+
+    def __init__(self, broker, url, backend, folder, stack):
+        self.broker = broker
+        self.url = url
+        self.backend = backend
+        self.folder = folder
+        self.stack = stack
+        self.store = stack.enter_context(redis.Redis.from_url(backend.url))
+        self.store.flushall()
+        with self.channel() as channel:
+            arguments = {"x-queue-type": "quorum", "x-delivery-limit": -1}
+            channel.queue_declare("tasks.dead", durable=True, arguments=arguments)
+
+    @contextlib.contextmanager
+    def channel(self):
+        with pika.BlockingConnection(pika.URLParameters(self.url)) as connection:
+            yield connection.channel()
+
+    def deploy(self, advised, extra=""):
+        """Start a worker for the table's tasks, with the lesson's configuration or with Celery's defaults."""
+        source = APPLICATION.format(
+            store_url=self.backend.url,
+            configuration=f"{CONFIGURATION if advised else ''}\n{extra}",
+            temporary_errors="(ConnectionError,)" if advised else "()",
+        )
+        self.deploy_source(source, advised)
+
+    def deploy_source(self, source, advised):
+        path = self.folder / "tasks.py"
+        path.write_text(source)
+        workers = CeleryWorkers(path, broker=self.url, backend=self.backend, nodes=1)
+        self.worker = self.stack.enter_context(workers.start()).nodes[0]
+        self.app = self.stack.enter_context(producer(self.url, advised))
+
+    def send(self, task, *arguments, **options):
+        self.app.send_task(task, arguments, ignore_result=True, **options)
+
+    def count(self, name):
+        return int(self.store.get(name) or 0)
+
+    def depth(self, queue):
+        return sum(self.broker.queue_depth(queue, LIMIT_S, vhost=urlsplit(self.url).path[1:]))
+
+    def wait_for_empty_queue(self):
+        until(lambda: self.depth(self.app.conf.task_default_queue) == 0, "an empty queue")
+
+    def assert_outcome(self, outcome):
+        """Wait until the only task is done, is dead-lettered, or is gone without having finished."""
+        if outcome == "done":
+            until(lambda: self.count("done"), "the task to finish")
+        elif outcome == "dead-lettered":
+            until(lambda: self.depth("tasks.dead") == 1, "a dead letter")
+        else:
+            self.wait_for_empty_queue()
+            assert (self.count("done"), self.depth("tasks.dead")) == (0, 0)
+
+    def wait_for_log(self, text):
+        until(lambda: text in self.worker.logs(1000), f"{text!r} in the worker's log")
+
+
+@pytest.fixture(scope="module")
+def servers():
+    CeleryWorkers.fetch()
+    with RabbitMQ().start(external=False) as broker, Redis().start(external=False) as backend:
+        yield broker, backend
+
+
+@pytest.fixture
+def site(servers, tmp_path):
+    broker, backend = servers
+    with broker.namespace() as url, contextlib.ExitStack() as stack:
+        yield Site(broker, url, backend, tmp_path, stack)
+
+
+@pytest.mark.long
+@both
+def test_a_task_that_the_broker_does_not_store_raises_only_with_confirms(site, advised):
+    from kombu.exceptions import OperationalError
+
+    app = site.stack.enter_context(producer(site.url, advised))
+    queue = app.amqp.default_queue
+    queue.queue_arguments = {**(queue.queue_arguments or {}), "x-max-length": 1, "x-overflow": "reject-publish"}
+    with pytest.raises(OperationalError) if advised else contextlib.nullcontext():
+        for _ in range(100):
+            app.send_task("succeeds")
+    assert until(lambda: site.depth(queue.name), "a stored task") < 100
+
+
+@pytest.mark.long
+@both
+def test_a_task_survives_its_workers_crash_only_with_late_acknowledgement(site, advised):
+    site.deploy(advised)
+    site.send("slow_once")
+    until(lambda: site.count("attempts"), "the task to start")
+    if not advised:
+        site.wait_for_empty_queue()
+    site.worker.kill()
+    site.worker.restart()
+    site.assert_outcome("done" if advised else "gone")
+
+
+@pytest.mark.long
+@both
+def test_a_task_survives_a_child_crash_only_if_it_is_retried(site, advised):
+    site.deploy(advised, extra="app.conf.task_acks_late = True")
+    site.send("crashes_once")
+    site.wait_for_log("WorkerLostError")
+    site.assert_outcome("done" if advised else "gone")
+
+
+@pytest.mark.long
+@both
+def test_a_task_survives_a_temporary_error_only_with_autoretry(site, advised):
+    site.deploy(advised)
+    site.send("fails_once")
+    site.wait_for_log("ConnectionError")
+    site.assert_outcome("done" if advised else "gone")
+
+
+@pytest.mark.long
+@both
+def test_a_task_that_fails_its_last_attempt_is_kept_only_by_dead_lettering(site, advised):
+    site.deploy(advised)
+    site.send("always_fails")
+    until(lambda: site.count("attempts") == 3, "the last attempt")
+    site.assert_outcome("dead-lettered" if advised else "gone")
+
+
+@pytest.mark.long
+@both
+def test_a_hung_task_frees_its_process_only_with_a_time_limit(site, advised):
+    site.deploy(advised)
+    site.send("hangs", soft_time_limit=1 if advised else None)
+    site.send("succeeds")
+    if advised:
+        site.assert_outcome("dead-lettered")
+        site.assert_outcome("done")
+    else:
+        site.wait_for_log("Task succeeds")
+        until(lambda: site.count("attempts"), "the task to start")
+        assert (site.app.conf.task_soft_time_limit, site.app.conf.task_time_limit) == (None, None)
+        assert site.count("done") == 0
+
+
+@pytest.mark.parametrize("acks_on_timeout", [None, False], ids=["default", "advised"])
+def test_a_task_survives_its_hard_time_limit_only_if_it_is_requeued(site, acks_on_timeout):
+    site.deploy(advised=True, extra=f"{ONLY_HARD_LIMIT}\napp.conf.task_acks_on_timeout = {acks_on_timeout}")
+    site.send("slow_once", time_limit=2)
+    site.wait_for_log("Hard time limit")
+    site.assert_outcome("done" if acks_on_timeout is False else "gone")
+
+
+@pytest.mark.long
+def test_the_delivery_limit_dead_letters_a_task_that_always_reaches_its_hard_time_limit(site):
+    site.deploy(advised=True, extra=ONLY_HARD_LIMIT)
+    site.send("hangs", time_limit=0.5)
+    for delivery in range(1, 22):
+        until(lambda delivery=delivery: site.worker.logs(5000).count("] received") >= delivery, "a delivery")
+    site.assert_outcome("dead-lettered")
+    assert site.worker.logs(5000).count("] received") == 21
+
+
+@pytest.mark.long
+@both
+def test_an_unregistered_task_is_kept_only_by_dead_lettering(site, advised):
+    site.deploy(advised)
+    site.send("from_a_newer_release")
+    site.wait_for_log("unregistered task")
+    site.assert_outcome("dead-lettered" if advised else "gone")
+
+
+@pytest.mark.long
+def test_a_dead_letter_waits_until_its_queue_is_declared(site):
+    with site.channel() as channel:
+        channel.queue_delete("tasks.dead")
+    site.deploy(advised=True)
+    site.send("from_a_newer_release")
+    until(lambda: "Cannot forward any dead-letter messages" in site.broker.logs(200), "the broker's warning")
+    with site.channel() as channel:
+        channel.queue_declare("tasks.dead", durable=True, arguments={"x-queue-type": "quorum"})
+    site.broker.nodes[0].terminate()  # A restart saves the wait for the broker's next attempt.
+    site.broker.nodes[0].restart()
+    site.assert_outcome("dead-lettered")
+
+
+def test_the_production_version_has_the_lessons_configuration():
+    imports, settings = CONFIGURATION.split("\n\n", maxsplit=1)
+    assert imports in cell("13", "x-13-1")
+    assert textwrap.indent(settings, "    ") in cell("13", "x-13-1")
+
+
+def publish_dead_letters_again(site, exchange="tasks"):
+    with site.channel() as channel:
+        channel.confirm_delivery()
+        for _ in range(site.depth("tasks.dead")):
+            method, properties, body = channel.basic_get("tasks.dead")
+            channel.basic_publish(exchange, "tasks", body, properties, mandatory=True)
+            channel.basic_ack(method.delivery_tag)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("exchange", ["tasks", ""])
+def test_a_task_is_not_dropped_for_passing_through_the_same_delay_queue_repeatedly(site, exchange):
+    site.deploy(advised=True)
+    site.send("troubled")
+    site.assert_outcome("dead-lettered")
+    assert site.count("attempts") == 5
+    publish_dead_letters_again(site, exchange)
+    site.assert_outcome("done")
+
+
+@pytest.mark.long
+def test_a_program_that_follows_all_the_advice_books_every_invoice_once(site):
+    ledger_server = site.stack.enter_context(Redis().start(external=False))
+    ledger = site.stack.enter_context(redis.Redis.from_url(ledger_server.url, decode_responses=True))
+    urls = {"broker_url": site.url, "ledger_url": ledger_server.url, "troubles_url": site.backend.url}
+    site.deploy_source(LEDGER.format(production_version=cell("13", "x-13-1"), **urls), advised=True)
+    invoices = set()
+
+    def submit(invoice, **options):
+        site.send("book", invoice, **options)
+        invoices.add(invoice)
+
+    def wait_for_start(invoice):
+        until(lambda: site.store.hexists("attempts", invoice), f"{invoice} to start")
+
+    def wait_for_all_bookings():
+        until(lambda: set(ledger.hkeys("amounts")) == invoices, f"the bookings of {invoices}")
+
+    # An invoice is sent twice, one crashes its process, one hangs, and one is invalid.
+    submit("twice")
+    submit("twice")
+    submit("crashes")
+    submit("hangs", soft_time_limit=4, time_limit=5)
+    site.send("book", "invalid")
+    wait_for_all_bookings()
+    until(lambda: site.depth("tasks.dead") == 1, "the invalid invoice's dead letter")
+
+    # The worker is killed during a task, and then the broker crashes during the same task.
+    submit("slow")
+    submit("waiting")
+    wait_for_start("slow")
+    site.worker.kill()
+    site.worker.restart()
+    site.broker.nodes[0].kill()
+    site.broker.nodes[0].restart()
+    site.store.set("finish", 1)
+    wait_for_all_bookings()
+
+    # The ledger stays down through all retries.
+    ledger_server.nodes[0].kill()
+    for number in range(3):
+        submit(f"outage {number}")
+    until(lambda: site.depth("tasks.dead") == 4, "the dead letters of the outage")
+
+    # An operator inspects the dead letters many times, and publishes them again after the repair.
+    for _ in range(25):
+        with site.channel() as channel:
+            assert until(lambda: channel.basic_get("tasks.dead")[0], "a dead letter")
+    ledger_server.nodes[0].restart()
+    publish_dead_letters_again(site)
+    wait_for_all_bookings()
+
+    site.wait_for_empty_queue()
+    until(lambda: site.depth("tasks.dead") == 1, "only the invalid invoice to remain")
+    site.worker.terminate(LIMIT_S)
+    assert int(ledger.get("total")) == len(invoices)

@@ -1,0 +1,250 @@
+"""Lesson 05's advice on Kafka loses no event, one rule at a time and as a whole."""
+
+import contextlib
+import json
+import sqlite3
+import subprocess
+import sys
+import uuid
+from pathlib import Path
+
+import pytest
+
+from labsupport import Kafka
+from labsupport.checks.rpc import beside
+from labsupport.services import kafka as kafka_service
+from tests.lessons.test_rpc_and_messaging_advice import definitions
+from tests.waiting import LIMIT_S, until
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.fixture(scope="module")
+def server():
+    with Kafka().start(external=False) as started:
+        yield started
+
+
+@pytest.fixture
+def topic(server):
+    name = f"jobs-{uuid.uuid4().hex}"
+    server.create_topic(name)
+    return name
+
+
+def send(server, topic, *values, **options):
+    from confluent_kafka import Producer
+
+    producer = Producer(server.options)
+    for value in values:
+        producer.produce(topic, value=value, **options)
+    assert producer.flush(LIMIT_S) == 0
+
+
+def new_consumer(server, group, **settings):
+    from confluent_kafka import Consumer
+
+    defaults = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    return Consumer({**server.options, **defaults, **{key.replace("_", "."): each for key, each in settings.items()}})
+
+
+def receive(consumer):
+    return until(lambda: consumer.poll(0.1), "a message", holds=lambda message: message is not None)
+
+
+def next_job(server, topic):
+    """Return the first job that a new member of the topic's group receives."""
+    with new_consumer(server, topic) as consumer:
+        consumer.subscribe([topic])
+        return receive(consumer).value()
+
+
+@pytest.mark.parametrize(("auto_commit", "expected"), [(True, b"job 3"), (False, b"job 2")])
+def test_closing_after_a_failure_skips_the_job_unless_auto_commit_is_off(server, topic, auto_commit, expected):
+    send(server, topic, "job 1", "job 2", "job 3")
+    with new_consumer(server, topic, enable_auto_commit=auto_commit) as consumer:
+        consumer.subscribe([topic])
+        consumer.commit(receive(consumer), asynchronous=False)
+        assert receive(consumer).value() == b"job 2"  # Its processing fails, and the block closes the consumer.
+    assert next_job(server, topic) == expected
+
+
+@pytest.mark.parametrize(("plain_commit", "expected"), [(True, b"job 3"), (False, b"job 2")])
+def test_on_revoke_skips_a_failed_job_unless_it_commits_the_finished_one(server, topic, plain_commit, expected):
+    def on_revoke(consumer, partitions):
+        if plain_commit:
+            consumer.commit(asynchronous=False)
+        else:
+            consumer.commit(finished, asynchronous=False)
+
+    send(server, topic, "job 1", "job 2", "job 3")
+    with new_consumer(server, topic) as consumer:
+        consumer.subscribe([topic], on_revoke=on_revoke)
+        finished = receive(consumer)
+        assert receive(consumer).value() == b"job 2"  # Its processing fails, and the block closes the consumer.
+    assert next_job(server, topic) == expected
+
+
+@pytest.mark.parametrize(("reset", "expected"), [("latest", []), ("earliest", [b"early"])])
+def test_a_new_partitions_first_messages_are_read_only_with_earliest(server, topic, reset, expected):
+    from confluent_kafka import TopicPartition
+    from confluent_kafka.admin import AdminClient, NewPartitions
+
+    with new_consumer(server, topic) as consumer:
+        consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
+    with AdminClient(server.options) as admin:
+        admin.create_partitions([NewPartitions(topic, 2)])[topic].result(LIMIT_S)
+    server.leader_of(topic, 1, LIMIT_S)
+    send(server, topic, "early", partition=1)
+
+    values = []
+    with new_consumer(server, topic, auto_offset_reset=reset, enable_partition_eof=True) as consumer:
+        consumer.subscribe([topic])
+        while not ((message := receive(consumer)).error() and message.partition() == 1):
+            if not message.error():
+                values.append(message.value())
+    assert values == expected
+
+
+def test_flush_returns_zero_for_a_rejected_message(server):
+    server.create_topic("small", max_message_bytes="100")
+    errors = []
+    send(server, "small", bytes(1000), on_delivery=lambda error, _: errors.append(error.name()))
+    assert errors == ["MSG_SIZE_TOO_LARGE"]
+
+
+@pytest.mark.parametrize("shares_id", [True, False])
+def test_a_second_instance_fences_the_first_unless_it_has_its_own_id(server, topic, shares_id):
+    from confluent_kafka import KafkaException, Producer
+
+    first = Producer({**server.options, "transactional.id": topic})
+    second = Producer({**server.options, "transactional.id": topic if shares_id else f"{topic}-2"})
+    first.init_transactions(LIMIT_S)
+    second.init_transactions(LIMIT_S)
+    with pytest.raises(KafkaException, match="(?i)fenced") if shares_id else contextlib.nullcontext():
+        first.begin_transaction()
+        first.produce(topic, value="receipt")
+        first.commit_transaction(LIMIT_S)
+
+
+def test_tombstones_are_kept_for_a_day_and_offsets_for_seven(server, topic):
+    from confluent_kafka.admin import AdminClient, ConfigResource
+
+    def setting(resource, name):
+        with AdminClient(server.options) as admin:
+            return int(admin.describe_configs([resource])[resource].result(LIMIT_S)[name].value)
+
+    assert setting(ConfigResource("topic", topic), "delete.retention.ms") == 24 * 3600 * 1000
+    assert setting(ConfigResource("broker", "1"), "offsets.retention.minutes") == 7 * 24 * 60
+
+
+def test_the_production_consumer_keeps_an_invalid_job_that_it_cannot_set_aside(server, topic):
+    from confluent_kafka import KafkaException
+
+    production = definitions("05", "x-05-2")
+
+    def apply(job):
+        raise production.InvalidJob
+
+    server.create_topic(f"{topic}.dead", max_message_bytes="100")
+    send(server, topic, bytes(1000), "job 2")
+    with pytest.raises(KafkaException, match="MSG_SIZE_TOO_LARGE"):
+        beside(production.consume, server.options, topic, apply).result(LIMIT_S)
+    with new_consumer(server, "ledger") as consumer:
+        consumer.subscribe([topic])
+        assert receive(consumer).offset() == 0
+
+
+@pytest.fixture
+def cluster(monkeypatch):
+    """Start three brokers with Kafka's default timings, in place of the course's short ones."""
+    write_properties = kafka_service.write_properties
+
+    def write_without_timings(path, settings):
+        write_properties(path, {name: value for name, value in settings.items() if not name.endswith(".ms")})
+
+    monkeypatch.setattr(kafka_service, "write_properties", write_without_timings)
+    with Kafka(nodes=3, partitions=True).start(external=False) as started:
+        yield started
+
+
+@pytest.mark.long
+def test_a_program_that_follows_all_the_advice_records_every_event_once_and_in_order(cluster, tmp_path, request):
+    from confluent_kafka import TopicPartition
+
+    for name, partitions in (("orders", 3), ("orders.dead", 1)):
+        cluster.create_topic(name, partitions, min_insync_replicas="2")
+    ledger = sqlite3.connect(tmp_path / "ledger.sqlite", timeout=LIMIT_S)
+    request.addfinalizer(ledger.close)
+    ledger.execute("CREATE TABLE events (position INTEGER PRIMARY KEY, id TEXT UNIQUE, account TEXT)")
+    send_events = definitions("05", "x-05-1").send_events
+    accounts = ("ann", "bob", "eve", "joe")
+    sent = []
+
+    def publish(order):
+        events = [
+            {"id": f"{account}-{order}-{kind}", "account": account}
+            for account in accounts
+            for kind in ("placed", "canceled")
+        ]
+        sent.extend(events)
+        pairs = [(event["account"], json.dumps(event)) for event in events]
+        assert sorted(send_events(cluster.options, "orders", pairs)) == sorted(pairs)
+
+    def start_consumer():
+        command = [sys.executable, "-m", "tests.lessons.advice.kafka_ledger", cluster.bootstrap_servers, tmp_path]
+        process = subprocess.Popen(command, cwd=ROOT)
+        request.addfinalizer(process.wait)
+        request.addfinalizer(process.kill)
+        return process
+
+    def has_committed_everything():
+        with new_consumer(cluster, "ledger") as observer:
+            partitions = observer.committed([TopicPartition("orders", number) for number in range(3)], LIMIT_S)
+            return all(max(each.offset, 0) == observer.get_watermark_offsets(each, LIMIT_S)[1] for each in partitions)
+
+    def wait_for_commits():
+        from confluent_kafka import KafkaException
+
+        until(has_committed_everything, "a lag of 0", errors=(KafkaException,))
+
+    # The ledger stays down through several restarts, before the group has committed anything.
+    publish(order=1)
+    (tmp_path / "outage").touch()
+    for _ in range(3):
+        assert start_consumer().wait(LIMIT_S) == 1
+    (tmp_path / "outage").unlink()
+
+    # A handler hangs before its commit and is killed. An invalid job waits too.
+    assert send_events(cluster.options, "orders", [("ann", "{")])
+    (tmp_path / "hang").touch()
+    hung = start_consumer()
+    until((tmp_path / "hanging").exists, "the handler to hang")
+    hung.kill()
+    consumers = [start_consumer()]
+    wait_for_commits()
+
+    # An operator adds a consumer, and a partition's leader is isolated while it receives events.
+    consumers.append(start_consumer())
+    leader = cluster.leader_of("orders")
+    cluster.partition([[leader]])
+    publishing = beside(publish, 2)
+    until(lambda: cluster.leader_of("orders", timeout_s=LIMIT_S) is not leader, "a new leader")
+    cluster.heal()
+    publishing.result(LIMIT_S)
+    wait_for_commits()
+
+    # The operator stops the group, and rewinds it.
+    for process in consumers:
+        process.terminate()
+        assert process.wait(LIMIT_S) == 0
+    with new_consumer(cluster, "ledger") as operator:
+        operator.commit(offsets=[TopicPartition("orders", number, 0) for number in range(3)], asynchronous=False)
+    publish(order=3)
+    start_consumer()
+    wait_for_commits()
+
+    for account in accounts:
+        rows = ledger.execute("SELECT id FROM events WHERE account = ? ORDER BY position", (account,))
+        assert [event_id for (event_id,) in rows] == [event["id"] for event in sent if event["account"] == account]
+    assert next_job(cluster, "orders.dead") == b"{"
