@@ -7,8 +7,9 @@ LAB_NATS_URL holds the servers' addresses, separated by commas. Events with the 
 must name one event, and not its user or order.
 
 Limits: the stream keeps its events for later subscribers, and refuses new ones when it is full. To make room, purge it
-up to the lowest acknowledgement floor of its consumers. A power failure can lose acknowledged events unless the replicas
-are in different zones or the servers set `sync_interval: always`. A redelivered event can arrive out of order.
+up to the lowest acknowledgement floor of its consumers. A power failure can lose acknowledged events unless the
+replicas are in different zones or the servers set `sync_interval: always`. A redelivered event can arrive out of
+order.
 """
 
 import argparse

@@ -121,7 +121,7 @@ def test_a_second_instance_fences_the_first_unless_it_has_its_own_id(server, top
     second = Producer({**server.options, "transactional.id": topic if shares_id else f"{topic}-2"})
     first.init_transactions(LIMIT_S)
     second.init_transactions(LIMIT_S)
-    with pytest.raises(KafkaException, match="(?i)fenced") if shares_id else contextlib.nullcontext():
+    with pytest.raises(KafkaException, match=r"(?i)fenced") if shares_id else contextlib.nullcontext():
         first.begin_transaction()
         first.produce(topic, value="receipt")
         first.commit_transaction(LIMIT_S)

@@ -67,7 +67,7 @@ async def test_a_message_that_is_moved_back_is_stored_only_without_its_id(server
         [message] = await worker.fetch(timeout=LIMIT_S)
         await message.term()
         await js.publish(message.subject, message.data, headers=message.headers if keeps_id else None)
-        assert (await worker.consumer_info()).num_pending == (0 if keeps_id else 1)
+        assert await stored(js) == (1 if keeps_id else 2)
 
 
 @pytest.mark.parametrize("retention", ["limits", "workqueue", "interest"])
