@@ -12,8 +12,13 @@ not thread-safe, so that thread waits with time.sleep, and lets the consuming th
 
     channel.connection.add_callback_threadsafe(functools.partial(channel.basic_ack, delivery_tag))
 
+Before the worker closes its connection, it must then call process_data_events until that callback has run.
+
 The table of results grows forever. An existing queue keeps its settings, and drops bad jobs if it has no dead-letter
-exchange.
+exchange. If texts.dead exists without x-delivery-limit, inspecting a job there 21 times deletes it. A policy prevents
+that, and keeps the queue's messages:
+
+    rabbitmqctl set_policy keep-dead-texts '^texts[.]dead$' '{"delivery-limit": 1000000000}' --apply-to queues
 """
 
 import argparse
@@ -41,6 +46,11 @@ QUEUE_ARGUMENTS = {
     "x-dead-letter-exchange": "",
     "x-dead-letter-routing-key": DEAD_LETTER_QUEUE,
     "x-dead-letter-strategy": "at-least-once",
+}
+DEAD_LETTER_QUEUE_ARGUMENTS = {
+    "x-queue-type": "quorum",
+    # Each inspection counts as a delivery. RabbitMQ 4 takes -1 for no limit, but RabbitMQ 3 would treat it as 0.
+    "x-delivery-limit": 1_000_000_000,
 }
 TIMEOUT_S = 5
 DATABASE = "word_counts.sqlite"
@@ -151,7 +161,7 @@ def main() -> None:
     while not stopping.is_set():
         try:
             with pika.BlockingConnection(next(brokers)) as connection:
-                ensure_queue(connection, DEAD_LETTER_QUEUE, {"x-queue-type": "quorum"})
+                ensure_queue(connection, DEAD_LETTER_QUEUE, DEAD_LETTER_QUEUE_ARGUMENTS)
                 ensure_queue(connection, QUEUE, QUEUE_ARGUMENTS)
                 channel = connection.channel()
                 if args.command == "submit":

@@ -1,27 +1,33 @@
+import logging
 import time
+import uuid
 
 import pika
 
 def publish_orders(rabbit_url, orders):
     """Publish each (routing_key, body) pair, and return the bodies that are safely queued."""
-    persistent = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent)
+    parameters = pika.URLParameters(rabbit_url)
+    if parameters.blocked_connection_timeout is None:
+        parameters.blocked_connection_timeout = 60  # Otherwise, an alarm would block us without any error.
     connection_errors = (
         pika.exceptions.AMQPConnectionError,
         pika.adapters.utils.connection_workflow.AMQPConnectorException,  # The handshake timed out.
         OSError,  # The host name could not be resolved.
     )
-    pending = list(orders)
+    # An order keeps its ID when it is published again, so that a consumer can detect the duplicate.
+    pending = [(str(uuid.uuid4()), routing_key, body) for routing_key, body in orders]
     queued = []
     while pending:
         try:
-            # A memory or disk alarm blocks publishers indefinitely, unless the URL sets blocked_connection_timeout.
-            with pika.BlockingConnection(pika.URLParameters(rabbit_url)) as connection:
+            with pika.BlockingConnection(parameters) as connection:
                 channel = connection.channel()
                 channel.confirm_delivery()
+                # To survive a power failure, declare a quorum queue as in "Keeping dead letters".
                 channel.queue_declare(queue="orders", durable=True)
                 channel.queue_bind(queue="orders", exchange="shop", routing_key="order")
                 while pending:
-                    routing_key, body = pending[0]
+                    message_id, routing_key, body = pending[0]
+                    persistent = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent, message_id=message_id)
                     try:
                         channel.basic_publish(
                             exchange="shop",
@@ -40,7 +46,12 @@ def publish_orders(rabbit_url, orders):
                     else:
                         queued.append(body)
                     pending.pop(0)
-        except connection_errors:
-            # A wrong password ends up here too, so a service should log the error and give up at a deadline.
+        except pika.exceptions.ChannelClosedByBroker as error:
+            # The exchange may be missing. The caller must still learn which orders are queued.
+            logging.error("Cannot publish the remaining %d orders: %r", len(pending), error)
+            break
+        except connection_errors as error:
+            # A wrong password ends up here too, so a service should give up at a deadline.
+            logging.warning("Reconnecting after %r", error)
             time.sleep(0.2)  # The current order is still pending, so it will be published again.
     return queued

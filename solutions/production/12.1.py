@@ -1,4 +1,5 @@
 import json
+import logging
 import signal
 import threading
 
@@ -10,7 +11,7 @@ def worker(rabbit_url, store_url, queue):
     store = redis.Redis.from_url(store_url)
     connection = pika.BlockingConnection(pika.URLParameters(rabbit_url))
     channel = connection.channel()
-    channel.basic_qos(prefetch_count=5)
+    channel.basic_qos(prefetch_count=1)  # A crash counts against every job that the worker holds.
 
     stop_requested = threading.Event()
     signal.signal(signal.SIGTERM, lambda signum, frame: stop_requested.set())
@@ -31,15 +32,32 @@ def worker(rabbit_url, store_url, queue):
             raise ValueError("the amount could overflow the total")
         return job["id"].encode(), amount
 
+    def call_redis(command, *arguments):
+        """Retry a command until it succeeds, and return False if SIGTERM comes first."""
+        # Exiting instead would use up one of the job's deliveries with every restart.
+        while True:
+            try:
+                command(*arguments)
+                return True
+            except redis.RedisError as error:
+                logging.warning("Waiting for Redis after %r", error)
+            if stop_requested.is_set():
+                return False
+            connection.sleep(0.5)  # Unlike time.sleep, this sends heartbeats.
+
     def process(delivery_tag, body):
         try:
             job_id, amount = parse(body)
         except (ValueError, KeyError, TypeError, RecursionError):
             channel.basic_reject(delivery_tag, requeue=False)
             return
-        # A Redis error must propagate, so that the job stays unacknowledged and is redelivered.
-        store.eval(add_once, 2, "sums", "total", job_id, amount)
-        channel.basic_ack(delivery_tag)
+        if call_redis(store.eval, add_once, 2, "sums", "total", job_id, amount):
+            channel.basic_ack(delivery_tag)
+
+    # A worker that starts during an outage must not take a job.
+    if not call_redis(store.ping):
+        connection.close()
+        return
 
     for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
         if method is not None:

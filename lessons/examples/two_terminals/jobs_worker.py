@@ -2,7 +2,6 @@
 
 import contextlib
 import sys
-import time
 
 import pika
 
@@ -18,6 +17,6 @@ with contextlib.suppress(KeyboardInterrupt):
     print("waiting for jobs")
     for method, _, body in channel.consume("terminal-jobs"):
         print("started", body.decode(), "(redelivered)" if method.redelivered else "")
-        time.sleep(seconds_per_job)
+        channel.connection.sleep(seconds_per_job)  # Unlike time.sleep, this keeps sending heartbeats.
         channel.basic_ack(method.delivery_tag)
         print("finished", body.decode())
