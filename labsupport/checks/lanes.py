@@ -66,6 +66,7 @@ def play_lanes(answer: Answer, run: Run, plans: Sequence[tuple[Sequence[str], Pl
             if current.ident is None:
                 current.start()
             current.wait_for_case(title)
+            run.remark = run.remark or current.own_run.remark
     finally:
         for lane in lanes:
             lane.answer.interrupted.set()

@@ -19,7 +19,7 @@ from labsupport.services.network.ports import free_port
 if TYPE_CHECKING:
     from labsupport.services import RabbitMQ
 
-PAUSE_S = 0.5  # The relay polls at this interval, and the packer reconnects after it.
+PAUSE_S = 0.5  # The relay polls at this interval, and the packer retries after it.
 
 
 class LiveShop:
@@ -102,19 +102,29 @@ class LiveShop:
             time.sleep(PAUSE_S)
 
     def packer(self) -> None:
-        """Pack and then acknowledge each event forever, and reconnect after an outage."""
+        """Pack and then acknowledge each event forever. Wait through an outage of etcd, and reconnect to RabbitMQ."""
         while True:
             try:
                 with pika.BlockingConnection(pika.URLParameters(self._broker)) as connection:
                     channel = connection.channel()
                     channel.basic_qos(prefetch_count=1)
                     for method, _, body in channel.consume(pieces.QUEUE):
-                        pieces.pack(self._store, body)
+                        self._pack_when_etcd_responds(connection, body)
                         print("packed", json.loads(body)["order"])
                         channel.basic_ack(method.delivery_tag)
             except OUTAGES:
                 print("reconnecting")
             time.sleep(PAUSE_S)
+
+    def _pack_when_etcd_responds(self, connection: pika.BlockingConnection, body: bytes) -> None:
+        """Keep the event while etcd is down, because each reconnection would count toward a delivery limit."""
+        while True:
+            try:
+                pieces.pack(self._store, body)
+                return
+            except OSError:
+                print("waiting for etcd")
+                connection.sleep(PAUSE_S)
 
     def orders(self) -> dict[str, int]:
         """Return the numbers of paid and of packed orders."""

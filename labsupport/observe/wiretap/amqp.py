@@ -103,7 +103,10 @@ class AmqpDecoder(Decoder):
         )
         table = message.header.properties.headers if kind == "publish" else None
         header_names = tuple(map(str, table or ()))
-        return WireEvent(self.who, kind, sent, method.NAME, words, bodies, header_names=header_names)
+        is_mandatory = kind == "publish" and method.mandatory
+        return WireEvent(
+            self.who, kind, sent, method.NAME, words, bodies, header_names=header_names, is_mandatory=is_mandatory
+        )
 
     def _take_settled(self, channel: int, method: Any) -> tuple[bytes, ...]:
         """Return the payloads of the deliveries that an Ack, Nack or Reject refers to, and stop tracking them."""

@@ -69,6 +69,7 @@ class WireEvent:
         passage: When the tap forwarded or dropped the message, for display.
         subject: For a note that says what the tap does with a message, that message.
         header_names: The names of the headers of an AMQP message that the learner's code has published.
+        is_mandatory: Whether the learner's code has published an AMQP message with the mandatory flag.
     """
 
     who: str
@@ -89,6 +90,7 @@ class WireEvent:
     passage: Passage = dataclasses.field(default_factory=Passage, compare=False, repr=False)
     subject: WireEvent | None = dataclasses.field(default=None, compare=False, repr=False)
     header_names: tuple[str, ...] = dataclasses.field(default=(), repr=False)
+    is_mandatory: bool = dataclasses.field(default=False, repr=False)
 
     @property
     def text(self) -> str:

@@ -32,6 +32,11 @@ NO_OTHER_EXCEPTION = (
     "`pay` and `relay` may let the exception of a broken connection propagate, and they will be called again. "
     "They must not raise any other exception."
 )
+NOT_MANDATORY = (
+    "Your relay publishes without the mandatory flag, though. If the queue `pack` were missing, RabbitMQ would discard "
+    "the event without an error, and your relay would delete the only copy. Publish with `mandatory=True` on a channel "
+    "with confirms."
+)
 
 
 @contextlib.contextmanager
@@ -79,6 +84,8 @@ class Outbox(shop.Shop):
     @situation("the example's event is relayed", requirement=4)
     def example_is_relayed(self) -> None:
         self.must_hold("although no fault was injected", if_unpacked=4)
+        if any(event.kind == "publish" and not event.is_mandatory for event in self.wire.events):
+            self.run.remark = NOT_MANDATORY
 
     @situation("two orders are paid without faults", requirement=5)
     def no_faults(self) -> None:
