@@ -1,0 +1,117 @@
+"""Lesson 14's advice keeps every paid order, and its check remarks on a relay without the mandatory flag."""
+
+import contextlib
+import json
+import time
+
+import pika
+import pytest
+
+from labsupport import Etcd, RabbitMQ, spawn
+from labsupport.checks.run import run_check
+from labsupport.lessons import catalogue
+from labsupport.lessons.l14_order_system.checks.outbox import NOT_MANDATORY
+from labsupport.lessons.l14_order_system.live_shop import LiveShop
+from labsupport.lessons.l14_order_system.pieces import pack
+from labsupport.node.verdict import Outcome
+from labsupport.services.etcd_client import read
+from labsupport.view.cards import VerdictCard
+from tests.checks.own_exercises import once_known
+from tests.climbing import answer_with
+from tests.lessons.advice.rabbitmq_queues import DELIVERIES, QUORUM, advised_arguments, connect, count, declare
+from tests.lessons.copied import cell
+from tests.waiting import LIMIT_S, until
+
+pytestmark = pytest.mark.xdist_group("advice-outbox")
+
+
+def solution(is_mandatory=True):
+    return cell("14", "x-14-1").replace("mandatory=True", f"mandatory={is_mandatory}")
+
+
+def pay_and_relay(is_mandatory=True):
+    names = {}
+    exec(solution(is_mandatory), names)
+    return names["pay"], names["relay"]
+
+
+@pytest.fixture(scope="module")
+def broker():
+    with RabbitMQ().start(external=False) as server:
+        yield server
+
+
+@pytest.fixture
+def channel(broker):
+    with connect(broker.url) as connection:
+        opened = connection.channel()
+        opened.queue_delete("pack")
+        yield opened
+
+
+@pytest.fixture
+def etcd():
+    with Etcd().start(external=False) as server:
+        yield server
+
+
+def reconnecting_packer(store, broker_url):
+    """Pack each event, and give it back to the broker whenever etcd fails."""
+    while True:
+        with contextlib.suppress(OSError), pika.BlockingConnection(pika.URLParameters(broker_url)) as connection:
+            channel = connection.channel()
+            channel.basic_qos(prefetch_count=1)
+            for method, _, body in channel.consume("pack"):
+                pack(store, body)
+                channel.basic_ack(method.delivery_tag)
+        print("waiting for etcd")
+        time.sleep(0.05)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_advised", [False, True])
+def test_an_outage_of_etcd_loses_a_paid_order_unless_the_packer_waits(broker, channel, etcd, is_advised):
+    shop = LiveShop(etcd.url, broker.url)
+    channel.queue_delete("pack")  # The shop has declared a classic queue.
+    declare(channel, advised_arguments("pack") if is_advised else {"pack": QUORUM})
+    pay, relay = pay_and_relay()
+    pay(etcd.url, broker.url, "order-1")
+    relay(etcd.url, broker.url)
+
+    etcd.nodes[0].kill()
+    packer = spawn(shop.packer) if is_advised else spawn(reconnecting_packer, etcd.url, broker.url)
+    try:
+        for _ in range(DELIVERIES):
+            packer.expect("waiting for etcd", timeout_s=LIMIT_S)
+        etcd.nodes[0].restart()
+        until(lambda: count(broker, "pack") == 0)
+    finally:
+        packer.kill()
+    assert shop.orders() == {"paid": 1, "packed": int(is_advised)}
+
+
+@pytest.mark.parametrize("is_mandatory", [False, True])
+def test_a_missing_queue_loses_the_event_unless_it_is_mandatory(broker, channel, etcd, is_mandatory):
+    pay, relay = pay_and_relay(is_mandatory)
+    pay(etcd.url, broker.url, "order-1")
+    with contextlib.suppress(pika.exceptions.UnroutableError):
+        relay(etcd.url, broker.url)
+    assert list(read(etcd.url, "outbox/")[0]) == (["outbox/order-1"] if is_mandatory else [])
+
+
+@pytest.mark.parametrize(("second_id", "applied"), [("order-1", 1), ("order-1-canceled", 2)])
+def test_an_orders_second_event_is_dropped_unless_it_has_its_own_id(etcd, second_id, applied):
+    for event_id in ("order-1", second_id):
+        pack(etcd.url, json.dumps({"id": event_id, "order": "order-1"}).encode())
+    assert len(read(etcd.url, "seen/")[0]) == applied
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_mandatory", [False, True])
+def test_a_relay_passes_either_way_and_gets_a_remark_without_the_flag(is_mandatory):
+    exercise = catalogue.find("14.1")
+    verdict = once_known(lambda: run_check(exercise, answer_with(exercise, solution(is_mandatory)), seed=1))
+    card = VerdictCard(verdict).text()
+    assert (verdict.outcome, verdict.stages_done) == (Outcome.PASS, len(exercise.stages)), card
+    assert (NOT_MANDATORY in verdict.summary) != is_mandatory
+    assert ("mandatory" in card) != is_mandatory

@@ -1,0 +1,231 @@
+"""Each piece of advice in lessons 06 and 12 prevents a loss that occurs without it."""
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pika
+import pytest
+import redis
+
+from labsupport import RabbitMQ, Redis
+from labsupport.lessons import catalogue
+from tests.lessons.advice.rabbitmq_queues import (
+    DELIVERIES,
+    PERSISTENT,
+    QUORUM,
+    advised_arguments,
+    connect,
+    count,
+    declare,
+    inspect,
+)
+from tests.lessons.copied import cell
+from tests.waiting import LIMIT_S, until
+from tests.workspace.editions import sources
+
+pytestmark = pytest.mark.xdist_group("advice-rabbitmq")
+EXAMPLE = catalogue.SOLUTIONS.parent / "lessons" / "examples" / "queue_word_count.py"
+
+
+def minimal(lesson, cell_id):
+    """Return an exercise's reference solution, and not its production version."""
+    return sources(catalogue.solved_notebook(catalogue.lesson(lesson)))[cell_id]
+
+
+@contextlib.contextmanager
+def running(source):
+    """Run a program whose standard streams are pipes, and kill it at the end."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with subprocess.Popen([sys.executable, "-u", "-c", source], text=True, **pipes) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+@pytest.fixture(scope="module")
+def broker():
+    with RabbitMQ().start(external=False) as server:
+        yield server
+
+
+@pytest.fixture
+def channel(broker):
+    with connect(broker.url) as connection:
+        opened = connection.channel()
+        for queue in ("jobs", "jobs.dead", "texts", "texts.dead", "orders", "emails", "archive"):
+            opened.queue_delete(queue)
+        opened.exchange_delete("shop")
+        opened.confirm_delivery()
+        yield opened
+
+
+class TestInspectingADeadLetter:
+    def survives(self, broker, channel, queue):
+        channel.basic_publish("", queue, b"a dead letter", PERSISTENT, mandatory=True)
+        inspect(broker, queue, times=DELIVERIES)
+        return until(lambda: broker.queue_depth(queue), holds=lambda depth: depth.unacked == 0).ready == 1
+
+    def submit_with_the_example(self, broker):
+        command = [sys.executable, EXAMPLE, "submit", "job-1", "a rose"]
+        subprocess.run(command, env={**os.environ, "LAB_RABBITMQ_URL": broker.url}, check=True, timeout=LIMIT_S)
+
+    @pytest.mark.parametrize("is_advised", [False, True])
+    def test_deletes_it_unless_its_queue_has_no_delivery_limit(self, broker, channel, is_advised):
+        declare(channel, advised_arguments("jobs") if is_advised else {"jobs.dead": QUORUM})
+        assert self.survives(broker, channel, "jobs.dead") == is_advised
+
+    def test_is_safe_in_the_example(self, broker, channel):
+        self.submit_with_the_example(broker)
+        assert self.survives(broker, channel, "texts.dead")
+
+    @pytest.mark.long
+    def test_is_safe_in_an_existing_queue_after_the_examples_command(self, broker, channel):
+        declare(channel, {"texts.dead": QUORUM})
+        channel.basic_publish("", "texts.dead", b"a dead letter", PERSISTENT, mandatory=True)
+        self.submit_with_the_example(broker)
+        (command,) = re.findall(r"rabbitmqctl .*", EXAMPLE.read_text("utf-8"))
+        broker.cli(command)
+        try:
+            inspect(broker, "texts.dead", times=2 * DELIVERIES)
+            assert count(broker, "texts.dead") == 1
+        finally:
+            broker.cli("rabbitmqctl clear_policy keep-dead-texts")
+
+
+class TestAPublisher:
+    @pytest.mark.parametrize("is_mandatory", [False, True])
+    def test_notices_a_missing_alternate_exchange_only_with_the_mandatory_flag(self, channel, is_mandatory):
+        channel.exchange_declare("shop", "topic", arguments={"alternate-exchange": "missing"})
+        with pytest.raises(pika.exceptions.UnroutableError) if is_mandatory else contextlib.nullcontext():
+            channel.basic_publish("shop", "odrer.paid", b"a book", mandatory=is_mandatory)
+
+    def test_notices_no_typo_if_one_queue_receives_everything(self, broker, channel):
+        channel.exchange_declare("shop", "topic")
+        for queue, pattern in {"emails": "order.*", "archive": "#"}.items():
+            channel.queue_declare(queue, durable=True)
+            channel.queue_bind(queue, "shop", pattern)
+        channel.basic_publish("shop", "odrer.paid", b"a book", mandatory=True)
+        assert (count(broker, "emails"), count(broker, "archive")) == (0, 1)
+
+    @pytest.mark.parametrize("version", [minimal, cell], ids=["minimal", "production"])
+    def test_must_catch_a_closed_channel_to_report_its_queued_orders(self, broker, channel, version, monkeypatch):
+        channel.exchange_declare("shop", durable=True)
+        publish = type(channel).basic_publish
+
+        def publish_and_delete_the_exchange(*arguments, **options):
+            publish(*arguments, **options)
+            channel.exchange_delete("shop")
+
+        monkeypatch.setattr(type(channel), "basic_publish", publish_and_delete_the_exchange)
+        names = {}
+        exec(version("06", "x-06-2"), names)
+        with pytest.raises(pika.exceptions.ChannelClosedByBroker) if version is minimal else contextlib.nullcontext():
+            assert names["publish_orders"](broker.url, [("order", b"tea"), ("order", b"jam")]) == [b"tea"]
+        assert count(broker, "orders") == 1
+
+    @pytest.mark.long
+    def test_waits_through_an_alarm_unless_it_has_a_timeout(self, broker, channel):
+        def publish(options):
+            with pika.BlockingConnection(pika.URLParameters(broker.url + options)) as connection:
+                publishing = connection.channel()
+                publishing.confirm_delivery()
+                publishing.basic_publish("", "jobs", b"a job", PERSISTENT, mandatory=True)
+
+        declare(channel, advised_arguments("jobs"))
+        with ThreadPoolExecutor() as pool:
+            broker.cli("rabbitmqctl set_vm_memory_high_watermark absolute 1")
+            try:
+                without_timeout = pool.submit(publish, "")
+                with pytest.raises(pika.exceptions.ConnectionBlockedTimeout):
+                    publish("?blocked_connection_timeout=2")
+                assert not without_timeout.done()
+            finally:
+                broker.cli("rabbitmqctl set_vm_memory_high_watermark 0.6")
+            without_timeout.result(LIMIT_S)
+
+    @pytest.mark.long
+    def test_is_disconnected_while_idle_unless_it_calls_pika(self, broker):
+        parameters = pika.URLParameters(broker.url + "?heartbeat=5")
+        with pika.BlockingConnection(parameters) as advised:
+            idle = pika.BlockingConnection(parameters)
+
+            def has_dropped_a_client():
+                advised.process_data_events()
+                return "missed heartbeats" in str(broker.nodes[0].logs())
+
+            until(has_dropped_a_client)
+            advised.channel()
+            with pytest.raises(pika.exceptions.AMQPConnectionError):
+                idle.channel()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("version", [minimal, cell], ids=["exits", "waits"])
+def test_restarts_during_an_outage_dead_letter_a_valid_job_unless_the_worker_waits(broker, channel, version):
+    declare(channel, advised_arguments("jobs"))
+    channel.basic_publish("", "jobs", json.dumps({"id": "job-1", "a": 2, "b": 3}), PERSISTENT)
+    with Redis().start(external=False) as server, redis.Redis.from_url(server.url) as store:
+        program = f"{version('12', 'x-12-1')}\nworker({broker.url!r}, {server.url!r}, 'jobs')"
+        server.nodes[0].kill()
+        for _ in range(DELIVERIES):
+            with running(program) as worker:
+                assert any("ConnectionError" in line for line in worker.stdout)
+        server.nodes[0].restart()
+        with running(program):
+            until(lambda: store.get("total") or count(broker, "jobs.dead"))
+        assert (store.get("total"), count(broker, "jobs.dead")) == ((None, 1) if version is minimal else (b"5", 0))
+
+
+def test_the_production_worker_keeps_its_job_while_redis_is_down(broker, channel):
+    declare(channel, advised_arguments("jobs"))
+    with Redis().start(external=False) as server, redis.Redis.from_url(server.url) as store:
+        with running(f"{cell('12', 'x-12-1')}\nworker({broker.url!r}, {server.url!r}, 'jobs')") as worker:
+            until(lambda: channel.queue_declare("jobs", passive=True).method.consumer_count)
+            server.nodes[0].kill()
+            channel.basic_publish("", "jobs", json.dumps({"id": "job-1", "a": 2, "b": 3}), PERSISTENT)
+            assert "Waiting for Redis" in worker.stdout.readline()
+            server.nodes[0].restart()
+            until(lambda: count(broker, "jobs") == 0)
+        assert store.get("total") == b"5"
+
+
+class TestTheThreadedWorker:
+    def program(self, broker, job):
+        """Return the lesson's worker, with the statement `job` in place of its pause."""
+        definition = cell("12", "thread-run").partition("start_over(")[0].replace("time.sleep(0.5)", job)
+        connecting = f"def connect(): return pika.BlockingConnection(pika.URLParameters({broker.url!r}))"
+        return f"import os, pika\n{connecting}\n{definition}"
+
+    @pytest.mark.parametrize("waits", [False, True])
+    def test_repeats_its_finished_jobs_unless_it_waits_before_it_closes(self, broker, channel, waits):
+        declare(channel, advised_arguments("jobs"))
+        for _ in range(10):
+            channel.basic_publish("", "jobs", b"a job", PERSISTENT)
+        # Each job runs until the test closes the worker's input.
+        program = self.program(broker, job="os.write(1, b'started\\n'); os.read(0, 1)")
+        program = program.replace("channel.cancel()", "channel.cancel(); print('canceled')")
+        if not waits:
+            program = program.replace("while unfinished:", "while False:")
+        with running(f"{program}\nthreaded_worker()") as worker:
+            assert [worker.stdout.readline() for _ in range(10)] == ["started\n"] * 10
+            worker.terminate()
+            assert worker.stdout.readline() == "canceled\n"
+            if not waits:
+                until(lambda: broker.queue_depth("jobs").unacked == 0, "the connection to close")
+            worker.communicate(timeout=LIMIT_S)
+        depth = until(lambda: broker.queue_depth("jobs"), holds=lambda depth: depth.unacked == 0)
+        assert depth.ready == (0 if waits else 10)
+
+    @pytest.mark.parametrize("is_advised", [False, True])
+    def test_loses_a_failed_job_unless_the_queue_keeps_dead_letters(self, broker, channel, is_advised):
+        declare(channel, advised_arguments("jobs") if is_advised else {"jobs": QUORUM, "jobs.dead": QUORUM})
+        channel.basic_publish("", "jobs", b"a job", PERSISTENT)
+        with running(f"{self.program(broker, job='raise ValueError')}\nthreaded_worker()"):
+            until(lambda: count(broker, "jobs") == 0)
+        until(lambda: count(broker, "jobs.dead") == int(is_advised))
