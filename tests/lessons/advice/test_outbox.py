@@ -68,7 +68,6 @@ def reconnecting_packer(store, broker_url):
         time.sleep(0.05)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_advised", [False, True])
 def test_an_outage_of_etcd_loses_a_paid_order_unless_the_packer_waits(broker, channel, etcd, is_advised):
     shop = LiveShop(etcd.url, broker.url)
@@ -106,8 +105,7 @@ def test_an_orders_second_event_is_dropped_unless_it_has_its_own_id(etcd, second
     assert len(read(etcd.url, "seen/")[0]) == applied
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("is_mandatory", [False, True])
+@pytest.mark.parametrize("is_mandatory", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_a_relay_passes_either_way_and_gets_a_remark_without_the_flag(is_mandatory):
     exercise = catalogue.find("14.1")
     verdict = once_known(lambda: run_check(exercise, answer_with(exercise, solution(is_mandatory)), seed=1))
