@@ -7,9 +7,11 @@
 LAB_REDIS_URL holds the addresses of the primary and its replicas, separated by commas. Start several instances on
 different ports: they share all their state. A query is ignored unless a request has claimed the name with that query.
 
-Limits: links survive a crash of Redis only with `appendonly yes`, and a power failure only with `appendfsync always`.
-A failover can lose the latest links, and the program trusts the first server that accepts writes; `redis.Sentinel`
-would find the elected one. Replace http.server with a web framework before you expose the service.
+Limits: links survive a crash of Redis only with `appendonly yes`, a power failure only with `appendfsync always`, and
+a full memory only with `maxmemory-policy noeviction`. A failover can lose the latest links. The program trusts the
+first server that accepts writes, so give a primary with two replicas `min-replicas-to-write 1`, or it loses every link
+that it stores while it is isolated. `redis.Sentinel` would find the elected primary. Replace http.server with a web
+framework before you expose the service.
 """
 
 import argparse
