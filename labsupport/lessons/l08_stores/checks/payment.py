@@ -34,6 +34,7 @@ CONNECTION_ERRORS = (EndpointConnectionError, ConnectionClosedError, ReadTimeout
 MIN_CONFLICTS = 3  # Each action of the usual transaction conflicts once.
 MAX_CONFLICTS = 10
 CONFLICTS_LIMIT_S = 5.0  # Further conflicts end after this time, in case the answer's pauses cannot be skipped.
+READS = ("GetItem", "BatchGetItem", "Query", "Scan")  # These are eventually consistent by default.
 
 
 def preload() -> None:
@@ -88,6 +89,15 @@ def conflict_response(action_indexes: Iterator[int], request: WireEvent) -> byte
     error = {"__type": "TransactionCanceledException", "Message": message, "CancellationReasons": reasons}
     body = json.dumps(error).encode()
     return b"HTTP/1.1 400 Bad Request\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+
+
+def may_be_stale(event: WireEvent) -> bool:
+    """Return whether the event is a read without `ConsistentRead`, which DynamoDB may answer with old data."""
+    if not event.sent or event.name not in READS:
+        return False
+    request = json.loads(event.bodies[0])
+    reads = request["RequestItems"].values() if event.name == "BatchGetItem" else [request]
+    return not all(read.get("ConsistentRead") for read in reads)
 
 
 class TransferCheck(Stage):
@@ -261,6 +271,15 @@ class TransferCheck(Stage):
 
     # Helpers
 
+    def remark_on_stale_reads(self) -> None:
+        """Add a remark about a read that may be stale. It cannot fail a case, because moto never returns old data."""
+        if read := next(filter(may_be_stale, self.events), None):
+            self.run.remark = (
+                f"Your `move` sends a {read.name} request without `ConsistentRead=True`, though. The emulator is never "
+                "stale, but DynamoDB can then return an old balance or miss a completed transfer. Pass that option "
+                "with every read."
+            )
+
     def must_outlast(self, transfer: str, *, after: str, outage: int = 0) -> None:
         """Require a transfer of 30 to succeed in the end, although its first requests fail."""
         self.worker = self.start_moves([(transfer, "ann", "bob", 30)], attempts=MAX_CONFLICTS + 2, outage=outage)
@@ -362,6 +381,7 @@ class TransferCheck(Stage):
         """
         returned = self.must_return(child, "`move`")["moved"]
         succeeded = returned.value
+        self.remark_on_stale_reads()
         self.wire.show(f"check: move has returned {returned} to {self._names[child]}")
         expected = self.initial | {"ann": self.initial["ann"] - moved, "bob": self.initial["bob"] + moved}
         balances = self.balances()
