@@ -1,0 +1,254 @@
+"""The course's advice on Redis loses and repeats nothing, item by item and as a whole."""
+
+import contextlib
+import shutil
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import redis
+
+from labsupport import Redis
+from tests.lessons.advice.redis_ledger import SERVER_SETTINGS, Ledger
+from tests.waiting import LIMIT_S, until
+
+pytestmark = pytest.mark.xdist_group("advice-redis")
+
+# The course's servers and sentinels shorten these timings.
+DEFAULT_TIMINGS = {"repl-ping-replica-period": 10, "repl-diskless-sync-delay": 5}
+DEFAULT_DOWN_AFTER_MS = 30_000
+
+
+def client_of(node, **options):
+    return redis.Redis.from_url(node.url, decode_responses=True, **{"socket_timeout": LIMIT_S} | options)
+
+
+@pytest.fixture(scope="module")
+def shared_cluster():
+    with Redis(nodes=3).start(external=False) as cluster:
+        for sentinel in cluster.sentinels:
+            sentinel.kill()  # The roles must not change.
+        yield cluster
+
+
+@pytest.fixture
+def primary(shared_cluster):
+    """Return a client of a primary whose replicas have confirmed the client's last write, and then stopped."""
+    node, *replicas = shared_cluster.nodes
+    with client_of(node) as client:
+        until(lambda: client.pipeline(transaction=False).flushall().wait(2, 1000).execute()[1] == 2, "the replicas")
+        for replica in replicas:
+            replica.pause()
+        yield client
+        for replica in replicas:
+            replica.resume()
+
+
+@pytest.fixture
+def server():
+    with Redis().start(external=False) as server:
+        yield server
+
+
+@pytest.mark.parametrize(("transaction", "confirmations"), [(True, 2), (False, 0)])
+def test_wait_counts_replicas_that_lack_the_write_unless_its_pipeline_is_no_transaction(
+    primary, transaction, confirmations
+):
+    pipeline = primary.pipeline(transaction=transaction)
+    assert pipeline.set("order", "paid").wait(2, 100).execute() == [True, confirmations]
+
+
+@pytest.mark.parametrize(("writes_again", "confirmations"), [(False, 2), (True, 0)])
+def test_wait_confirms_a_retry_only_if_the_retry_writes_again(shared_cluster, primary, writes_again, confirmations):
+    assert primary.pipeline(transaction=False).set("order", "paid", nx=True).wait(2, 100).execute() == [True, 0]
+    with client_of(shared_cluster.nodes[0]) as reconnected:
+        retry = reconnected.pipeline(transaction=False).set("order", "paid", nx=not writes_again)
+        assert retry.wait(2, 100).execute()[1] == confirmations
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("wait_ms", "is_repeated"), [(6000, True), (100, False)])
+def test_a_wait_that_outlasts_the_socket_timeout_makes_the_client_repeat_the_write(server, wait_ms, is_repeated):
+    with redis.Redis(host="127.0.0.1", port=server.port, password=server.password) as client:
+        with contextlib.suppress(redis.TimeoutError):
+            client.pipeline(transaction=False).incr("visits").wait(1, wait_ms).execute()
+        assert (int(client.get("visits")) > 1) == is_repeated
+
+
+@pytest.mark.parametrize("retries_automatically", [True, False])
+def test_an_error_describes_only_the_last_attempt(server, retries_automatically):
+    if retries_automatically:
+        client = redis.Redis(host="127.0.0.1", port=server.port, password=server.password, socket_timeout=LIMIT_S)
+    else:
+        client = client_of(server)
+    with (
+        client,
+        client_of(server) as operator,
+        Redis().start(external=False) as successor,
+        ThreadPoolExecutor() as pool,
+    ):
+        # WAIT holds the response back, because the server has no replica.
+        call = pool.submit(client.pipeline(transaction=False).incr("visits").wait(1, 0).execute)
+        until(lambda: operator.get("visits"), "the first attempt")
+        # The successor has another password, so the demoted server keeps its data.
+        demotion = operator.pipeline().client_kill_filter(_type="normal", skipme=True)
+        demotion.replicaof("127.0.0.1", successor.port).execute()
+        error = call.exception()
+        assert operator.get("visits") == "1"
+    looks_like_a_definite_failure = isinstance(error, redis.ReadOnlyError)
+    assert looks_like_a_definite_failure == retries_automatically, error
+
+
+@pytest.mark.parametrize(("is_turned_on_while_running", "balance"), [(False, None), (True, "100")])
+def test_the_append_only_file_must_be_written_before_a_restart(server, is_turned_on_while_running, balance):
+    [node] = server.nodes
+    with client_of(node) as client:
+        # The configuration file has `appendonly yes`, and the running server does not.
+        client.config_set("appendonly", "no")
+        shutil.rmtree(node._directory / "appendonlydir")
+        client.set("balance", 100)
+        client.save()
+        if is_turned_on_while_running:
+            client.config_set("appendonly", "yes")
+            until(lambda: has_written_its_file(client), "the append-only file")
+    node.terminate()
+    node.restart()
+    with client_of(node) as client:
+        assert client.get("balance") == balance
+
+
+def has_written_its_file(client):
+    persistence = client.info("persistence")
+    return not persistence["aof_rewrite_in_progress"] and not persistence["aof_rewrite_scheduled"]
+
+
+def test_lost_tracking_is_noticed_by_a_ping_of_the_reader_and_not_of_the_listener(server):
+    with client_of(server, protocol=2, single_connection_client=True) as reader, client_of(server) as writer:
+        listener = reader.connection_pool.make_connection()
+        listener.send_command("CLIENT", "ID")
+        reader.client_tracking_on(clientid=listener.read_response())
+        listener.send_command("SUBSCRIBE", "__redis__:invalidate")
+        listener.read_response()
+        reader.get("banner")
+
+        writer.client_kill_filter(_id=reader.client_id())
+        writer.set("banner", "green")
+        listener.send_command("PING")
+        assert listener.read_response() == ["pong", ""], "an invalidation would have arrived first"
+        listener.disconnect()
+        with pytest.raises(redis.ConnectionError):
+            reader.ping()
+
+
+def append(entry):
+    return lambda document: f"{document}{entry};"
+
+
+def configure(cluster):
+    for node in cluster.nodes:
+        with client_of(node) as client:
+            for name, value in (SERVER_SETTINGS | DEFAULT_TIMINGS).items():
+                client.config_set(name, value)
+            client.config_rewrite()
+    for sentinel in cluster.sentinels:
+        with redis.Redis(sentinel.host, sentinel.port, password=cluster.password) as client:
+            client.sentinel_set(cluster.primary_name, "down-after-milliseconds", DEFAULT_DOWN_AFTER_MS)
+
+
+def until_it_fails(ledger, reason, times=1):
+    """Wait until the ledger has recorded this many further failures that contain `reason`."""
+    before = len(ledger.failures)
+    until(lambda: sum(reason in failure for failure in ledger.failures[before:]) >= times, f"the failure {reason!r}")
+
+
+def a_handler_raises(cluster, ledger, background):
+    def broken(document):
+        raise ValueError(document)
+
+    with pytest.raises(ValueError, match="order-1-placed"):
+        ledger.update("order-1-canceled", broken)
+    ledger.update("order-1-canceled", append("order-1-canceled"))
+
+
+def a_handler_hangs_until_another_has_finished(cluster, ledger, background):
+    is_hanging = threading.Event()
+    may_continue = threading.Event()
+
+    def hanging(document):
+        is_hanging.set()
+        may_continue.wait(LIMIT_S)
+        return append("slow")(document)
+
+    slow = background.submit(ledger.update, "slow", hanging)
+    until(is_hanging.is_set, "the slow handler")
+    ledger.update("fast", append("fast"))
+    may_continue.set()
+    slow.result()
+
+
+def a_response_is_lost(cluster, ledger, background):
+    primary = cluster.leader()
+    replica = next(node for node in cluster.nodes if node is not primary)
+    replica.pause()  # WAIT now holds each response back.
+    call = background.submit(ledger.update, "unanswered", append("unanswered"))
+    with client_of(primary) as operator:
+        until(lambda: "unanswered" in operator.get("document"), "the first attempt")
+        operator.client_kill_filter(_type="normal", skipme=True)
+    replica.resume()
+    call.result()
+
+
+def the_memory_is_full(cluster, ledger, background):
+    with client_of(cluster.leader()) as operator:
+        operator.config_set("maxmemory", 1)
+        call = background.submit(ledger.update, "full", append("full"))
+        until_it_fails(ledger, "OutOfMemoryError")
+        operator.config_set("maxmemory", SERVER_SETTINGS["maxmemory"])
+    call.result()
+
+
+def all_servers_crash_and_stay_down(cluster, ledger, background):
+    primary = cluster.leader()
+    for node in cluster.nodes:
+        node.kill()
+    call = background.submit(ledger.update, "down", append("down"))
+    until_it_fails(ledger, "Error", times=10)
+    for node in sorted(cluster.nodes, key=lambda node: node is not primary):
+        node.restart()
+    call.result()
+
+
+def the_primary_is_isolated_with_one_replica(cluster, ledger, background):
+    old_primary = cluster.leader()
+    near, far = [node for node in cluster.nodes if node is not old_primary]
+    cluster.partition([[old_primary, near], [far, *cluster.sentinels]])
+    call = background.submit(ledger.update, "isolated", append("isolated"))
+    until(lambda: cluster.leader(timeout_s=LIMIT_S) is far, "the failover")
+    cluster.heal()
+    call.result()
+
+
+@pytest.mark.long
+def test_a_ledger_that_follows_all_the_advice_loses_and_repeats_nothing():
+    with Redis(nodes=3, partitions=True).start(external=False) as cluster, ThreadPoolExecutor() as background:
+        configure(cluster)
+        login = {"password": cluster.password}
+        sentinels = redis.Sentinel(cluster.sentinel_addresses, sentinel_kwargs=login, decode_responses=True, **login)
+        ledger = Ledger(sentinels.master_for(cluster.primary_name))
+
+        ledger.update("order-1-placed", append("order-1-placed"))
+        for trouble in (
+            a_handler_raises,
+            a_handler_hangs_until_another_has_finished,
+            a_response_is_lost,
+            the_memory_is_full,
+            all_servers_crash_and_stay_down,
+            the_primary_is_isolated_with_one_replica,
+        ):
+            trouble(cluster, ledger, background)
+        ledger.update("order-1-placed", append("order-1-placed"))  # This duplicate arrives long after the original.
+
+        expected = "order-1-placed;order-1-canceled;fast;slow;unanswered;full;down;isolated;"
+        for node in cluster.nodes:
+            with client_of(node) as client:
+                assert client.get("document") == expected, node.name
