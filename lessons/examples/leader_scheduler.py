@@ -6,8 +6,9 @@
 LAB_ZOOKEEPER_URL holds the servers' addresses, separated by commas. Run the candidates in one folder: the file
 schedule.sqlite stands for their shared database, and it rejects writes that carry an outdated fencing token.
 
-Limits: there are no ticks during a failover. Tokens start at zero again if ZooKeeper loses its data, as it does
-between two runs of `labsupport up`, so delete schedule.sqlite then.
+Limits: there are no ticks during a failover, which takes a session timeout after a crash. Tokens go backward if
+ZooKeeper is restored from a backup or loses its data, as it does between two runs of `labsupport up`. Then stop all
+candidates, and move schedule.sqlite aside.
 """
 
 import argparse
@@ -24,7 +25,10 @@ from kazoo import exceptions
 from kazoo.client import KazooClient, KazooState
 from kazoo.handlers.threading import KazooTimeoutError
 
-SESSION_TIMEOUT_S = 4
+# A partitioned server keeps answering for syncLimit * tickTime, which is 10 s in ZooKeeper's sample configuration.
+# The session must last well beyond that. A server grants at most 20 ticks, which is 10 s on the course's servers.
+SESSION_TIMEOUT_S = 30
+CONNECT_TIMEOUT_S = 4
 TICK_INTERVAL_S = 1
 DATABASE_OUTAGE = re.compile("locked|is full|unable to open|disk I/O")  # Other errors of SQLite are permanent.
 PERMANENT_ERRORS = (
@@ -40,6 +44,7 @@ PERMANENT_ERRORS = (
 def record_tick(name: str, token: int) -> bool:
     """Record a tick unless the database has seen a higher token. Return whether it was recorded."""
     with contextlib.closing(sqlite3.connect("schedule.sqlite")) as database, database:
+        database.execute("PRAGMA synchronous = EXTRA")  # The highest token must survive a power failure.
         database.execute("CREATE TABLE IF NOT EXISTS ticks (leader TEXT, token INTEGER)")
         database.execute("CREATE INDEX IF NOT EXISTS by_token ON ticks (token)")
         # The check and the write are one statement, so a new leader cannot come between them.
@@ -52,6 +57,7 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
     step_down = threading.Event()
     elected = threading.Event()
     errors: list[Exception] = []
+    token = 0
     lock = client.Lock("/scheduler", name)
 
     def on_state(state: str) -> None:
@@ -60,8 +66,10 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
             step_down.set()
 
     def acquire() -> None:
+        nonlocal token
         try:
-            if lock.acquire():
+            if lock.acquire() and (znode := client.exists(f"{lock.path}/{lock.node}")):
+                token = znode.czxid  # Unlike the sequence number, it keeps rising if /scheduler is recreated.
                 elected.set()
                 return
         except Exception as error:  # The main thread raises it again, and decides whether to retry.
@@ -69,14 +77,13 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
         step_down.set()
 
     client.add_listener(on_state)
-    client.start(timeout=SESSION_TIMEOUT_S)
+    client.start(timeout=CONNECT_TIMEOUT_S)
     print("standing by", flush=True)
     # The call blocks while ZooKeeper is unreachable, and this thread must still be able to stop.
     threading.Thread(target=acquire, daemon=True).start()
 
     while not stopping.is_set() and not step_down.is_set():
         if elected.wait(timeout=0.2):
-            token = int(lock.node[-10:])  # The sequence number of the znode increases with each leader.
             if not record_tick(name, token):
                 print(f"schedule.sqlite has seen a higher token than {token}", flush=True)
                 break
@@ -86,6 +93,16 @@ def campaign(client: KazooClient, name: str, stopping: threading.Event) -> None:
         print("stepping down", flush=True)
     if errors:
         raise errors[0]
+
+
+def end_session(client: KazooClient, stopping: threading.Event) -> None:
+    """End the session, which deletes the znode, so that the next candidate takes over at once."""
+    # Only a connected client can end its session. Otherwise, the successor must wait until it expires.
+    deadline = time.monotonic() + SESSION_TIMEOUT_S
+    while client.state == KazooState.SUSPENDED and not stopping.is_set() and time.monotonic() < deadline:
+        time.sleep(0.2)
+    client.stop()
+    client.close()
 
 
 def main() -> None:
@@ -115,8 +132,7 @@ def main() -> None:
                 sys.exit(f"Cannot use schedule.sqlite: {error}")
             print(f"retrying after {error!r}", flush=True)
         finally:
-            client.stop()  # Ending the session deletes the znode, so that the next candidate takes over at once.
-            client.close()
+            end_session(client, stopping)
         time.sleep(0.5)
 
 

@@ -1,12 +1,15 @@
+import itertools
+import logging
 import time
 
 from labsupport.services.etcd_client import (
     create, delete, get, grant, keep_alive, put, put_if_leader, revoke)
 
-# This function knows one etcd member, and waits while that member is down. To avoid that, give it
-# all members' addresses, try the next one after an error, and log each error.
 def lead(url, me, work):
     """Campaign for leadership, and write the results of work() while this process is the leader."""
+    # Pass the addresses of all etcd members, separated by commas.
+    members = itertools.cycle(url.split(","))
+    url = next(members)
     resigning = False
     while not resigning:
         try:
@@ -22,6 +25,8 @@ def lead(url, me, work):
                     return
                 if not put_if_leader(url, "schedule", schedule, "leader", token):
                     break
-        except OSError:
-            pass  # We may no longer be the leader, so we stop working and let the lease expire.
+        except OSError as error:
+            # We may no longer be the leader, so we stop working and let the lease expire.
+            logging.warning("%s stops using %s after %r", me, url, error)
+            url = next(members)
         time.sleep(0.1)
