@@ -12,6 +12,7 @@ import pytest
 
 from labsupport import Proxy, ZooKeeper
 from labsupport.services import zookeeper as zookeeper_service
+from labsupport.services.lifecycle.jvm import write_properties
 from pytest_labsupport import fault_lab  # noqa: F401
 from tests.lessons.test_rpc_and_messaging_advice import definitions
 from tests.waiting import LIMIT_S, until
@@ -32,9 +33,12 @@ def server():
 
 @pytest.fixture
 def ensemble(monkeypatch):
-    """Return three servers with the tickTime and syncLimit of ZooKeeper's sample configuration."""
-    monkeypatch.setattr(zookeeper_service, "TICK_MS", 2000)
-    monkeypatch.setattr(zookeeper_service, "SYNC_TICKS", 5)
+    """Return three servers with the timings of ZooKeeper's sample configuration."""
+
+    def write_sample_timings(path, settings):
+        write_properties(path, {**settings, "tickTime": 2000, "initLimit": 10, "syncLimit": 5})
+
+    monkeypatch.setattr(zookeeper_service, "write_properties", write_sample_timings)
     with ZooKeeper(nodes=3, partitions=True).start(external=False) as started:
         yield started
 
