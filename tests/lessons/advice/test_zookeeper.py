@@ -33,10 +33,11 @@ def server():
 
 @pytest.fixture
 def ensemble(monkeypatch):
-    """Return three servers with the timings of ZooKeeper's sample configuration."""
+    """Return three servers with the tickTime and syncLimit of ZooKeeper's sample configuration."""
 
     def write_sample_timings(path, settings):
-        write_properties(path, {**settings, "tickTime": 2000, "initLimit": 10, "syncLimit": 5})
+        # A low initLimit only shortens a failed attempt to form a quorum.
+        write_properties(path, {**settings, "tickTime": 2000, "initLimit": 3, "syncLimit": 5})
 
     monkeypatch.setattr(zookeeper_service, "write_properties", write_sample_timings)
     with ZooKeeper(nodes=3, partitions=True).start(external=False) as started:
@@ -217,20 +218,21 @@ def test_a_program_that_follows_all_the_advice_issues_each_invoice_once(ensemble
 
         # Ann's server is partitioned from the ensemble.
         ensemble.partition([[follower]])
-        ann.expect("stepping down")
+        ann.expect("stepping down|retrying")  # Her work can fail before her listener fires.
         wait_for_an_invoice("bob")
         ensemble.heal()
 
-        # Bob pauses between his read and his write. He resumes when Ann has read, but not yet written.
+        # The leader pauses between its read and its write. It resumes when its successor has read, but not yet written.
         (tmp_path / "hold").touch()
-        bob.expect("holding")
-        bob.pause()
-        ann.expect("holding")
-        ann.pause()
+        until(lambda: list(tmp_path.glob("*-holds")), "the leader to read")
+        leader, successor = (ann, bob) if (tmp_path / "ann-holds").exists() else (bob, ann)
+        leader.pause()
+        until(lambda: len(list(tmp_path.glob("*-holds"))) == 2, "the successor to read")
+        successor.pause()
         (tmp_path / "hold").unlink()
-        bob.resume()
-        bob.expect("stepping down")
-        ann.resume()
+        leader.resume()
+        leader.expect("has seen a higher token")
+        successor.resume()
         wait_for_an_invoice("ann", "bob")
 
         # The database stays locked through several attempts.
@@ -244,7 +246,8 @@ def test_a_program_that_follows_all_the_advice_issues_each_invoice_once(ensemble
         for node in ensemble.nodes:
             node.kill()
         ann.expect("retrying.*Timeout")
-        ensemble.recover()
+        for node in ensemble.nodes:
+            node.restart(LIMIT_S)
         wait_for_an_invoice("ann", "bob")
 
         # An operator stops all candidates, and the empty parent is deleted.

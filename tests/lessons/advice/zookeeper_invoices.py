@@ -49,7 +49,7 @@ def send_invoice(client, name, token):
     number = rows[0][0]
     count_once(client, f"invoice-{number}")
     if Path("hold").exists():
-        print("holding", flush=True)
+        Path(f"{name}-holds").touch()
     while Path("hold").exists():
         time.sleep(0.05)
     if Path("fail").exists():
