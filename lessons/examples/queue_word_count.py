@@ -119,22 +119,31 @@ def work(channel: BlockingChannel, stopping: threading.Event) -> None:
                 print(f"retrying after {error!r}", flush=True)
                 channel.connection.sleep(1)  # Unlike time.sleep, this sends heartbeats.
 
+    def cancel_if_stopping() -> None:
+        """Cancel the consumer after a signal, which also ends the loop over the jobs."""
+        if stopping.is_set():
+            channel.cancel()
+
     # Each restart during an outage would also use up a delivery, so take no job until the database accepts writes.
     run_job("a dry run", b"", dry_run=True)
     print("waiting for jobs", flush=True)
     channel.basic_qos(prefetch_count=1)
     for method, properties, body in channel.consume(QUEUE, inactivity_timeout=0.2):
-        if method is not None:
-            try:
-                outcome = run_job(properties.message_id, body)
-            except ValueError as error:
-                print(f"rejected a job: {error}", flush=True)
-                channel.basic_reject(method.delivery_tag, requeue=False)
-            else:
-                print(outcome, flush=True)
-                channel.basic_ack(method.delivery_tag)
-        if stopping.is_set():
-            return
+        if method is None:
+            cancel_if_stopping()
+            continue
+        # Cancel before acknowledging or rejecting. Otherwise, the broker sends another job, and returning that one
+        # counts toward its delivery limit.
+        try:
+            outcome = run_job(properties.message_id, body)
+        except ValueError as error:
+            print(f"rejected a job: {error}", flush=True)
+            cancel_if_stopping()
+            channel.basic_reject(method.delivery_tag, requeue=False)
+        else:
+            print(outcome, flush=True)
+            cancel_if_stopping()
+            channel.basic_ack(method.delivery_tag)
 
 
 def main() -> None:

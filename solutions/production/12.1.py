@@ -45,13 +45,25 @@ def worker(rabbit_url, store_url, queue):
                 return False
             connection.sleep(0.5)  # Unlike time.sleep, this sends heartbeats.
 
+    def cancel_if_stopping():
+        """Cancel the consumer after SIGTERM, which also ends the loop over the jobs."""
+        if stop_requested.is_set():
+            channel.cancel()
+
+    # Cancel before acknowledging or rejecting. Otherwise, the broker sends another job, and
+    # returning that one counts toward its delivery limit.
     def process(delivery_tag, body):
         try:
             job_id, amount = parse(body)
         except (ValueError, KeyError, TypeError, RecursionError):
+            cancel_if_stopping()
             channel.basic_reject(delivery_tag, requeue=False)
             return
-        if call_redis(store.eval, add_once, 2, "sums", "total", job_id, amount):
+        is_stored = call_redis(store.eval, add_once, 2, "sums", "total", job_id, amount)
+        cancel_if_stopping()
+        if is_stored:
+            # If an outage outlasted the consumer timeout, this raises because the channel is
+            # closed. The supervisor restarts the worker, which skips the job as a duplicate.
             channel.basic_ack(delivery_tag)
 
     # A worker that starts during an outage must not take a job.
@@ -60,10 +72,9 @@ def worker(rabbit_url, store_url, queue):
         return
 
     for method, _, body in channel.consume(queue, inactivity_timeout=0.2):
-        if method is not None:
+        if method is None:
+            cancel_if_stopping()
+        else:
             process(method.delivery_tag, body)
-        if stop_requested.is_set():
-            break
 
-    channel.cancel()
     connection.close()

@@ -14,7 +14,9 @@ LAB_RABBITMQ_URL, LAB_REDIS_URL and LAB_NATS_URL hold the servers' addresses. Th
 Limits: a repeated order counts twice, until you replace save_card and count_cards with your answer to task T.7. A
 worker, a reporter or the dashboard exits when it loses a server, and you must restart it. The API opens a connection
 for each order, a malformed job crashes every worker, and two reporters can briefly lead at once. A power
-failure can lose accepted orders, both in RabbitMQ's classic queue and in Redis.
+failure can lose accepted orders, both in RabbitMQ's classic queue and in Redis. If you use your own Redis, start it
+with `appendonly yes`, as the course does. By default, even a crash of its process loses every order since its last
+snapshot.
 """
 
 import argparse

@@ -75,11 +75,20 @@ def apply(store, body):
     wait_through_outage(lambda: write_new(store, keys), pause)
 
 
+def replay(channel, delivery_tag, properties, body):
+    """Move a dead letter back to the queue, with all its retries available again."""
+    headers = {name: value for name, value in properties.headers.items() if name != "retries"}
+    publish(channel, QUEUE, body, headers)
+    channel.basic_ack(delivery_tag)
+
+
 def work(store, channel):
     connection = channel.connection
     unfinished = set()
 
     def finish(delivery_tag, properties, body, error):
+        if stopping.is_set() and channel.consumer_tags:
+            channel.cancel()
         retries = (properties.headers or {}).get("retries", 0)
         if error is None:
             channel.basic_ack(delivery_tag)

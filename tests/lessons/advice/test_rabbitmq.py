@@ -4,13 +4,18 @@ import contextlib
 import json
 import os
 import re
+import runpy
+import signal
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import Mock
 
 import pika
 import pytest
 import redis
+from pika.adapters.blocking_connection import BlockingChannel
 
 from labsupport import RabbitMQ, Redis
 from labsupport.lessons import catalogue
@@ -30,6 +35,7 @@ from tests.workspace.editions import sources
 
 pytestmark = pytest.mark.xdist_group("advice-rabbitmq")
 EXAMPLE = catalogue.SOLUTIONS.parent / "lessons" / "examples" / "queue_word_count.py"
+QUEUES = ("jobs", "jobs.dead", "jobs.retry.1", "texts", "texts.dead", "orders", "emails", "emails.new", "archive")
 
 
 def minimal(lesson, cell_id):
@@ -58,7 +64,7 @@ def broker():
 def channel(broker):
     with connect(broker.url) as connection:
         opened = connection.channel()
-        for queue in ("jobs", "jobs.dead", "texts", "texts.dead", "orders", "emails", "archive"):
+        for queue in QUEUES:
             opened.queue_delete(queue)
         opened.exchange_delete("shop")
         opened.confirm_delivery()
@@ -96,6 +102,42 @@ class TestInspectingADeadLetter:
             assert count(broker, "texts.dead") == 1
         finally:
             broker.cli("rabbitmqctl clear_policy keep-dead-texts")
+
+
+@pytest.mark.parametrize("removes_the_count", [False, True])
+def test_a_replayed_job_is_retried_only_if_its_attempt_count_is_removed(broker, channel, removes_the_count):
+    declare(channel, {"jobs": {}, "jobs.dead": {}})
+    failing = "def handle(body, properties): print('attempt'); raise ValueError"
+    program = f"{cell('12', 'x-12-2')}\n{failing}\nretrying_worker({broker.url!r}, 'jobs', [1], handle)"
+
+    def fail_until_dead(headers):
+        """Return the number of attempts at a job, and the headers of its dead letter."""
+        channel.basic_publish("", "jobs", b"a job", pika.BasicProperties(headers=headers))
+        with running(program) as worker:
+            dead_letter = until(lambda: channel.basic_get("jobs.dead", auto_ack=True)[1], "the dead letter")
+            until(lambda: count(broker, "jobs") == 0)
+            worker.kill()
+            return worker.stdout.read().count("attempt"), dead_letter.headers
+
+    _, headers = fail_until_dead(headers=None)
+    if removes_the_count:
+        del headers["retries"]
+    attempts, _ = fail_until_dead(headers)
+    assert attempts == (2 if removes_the_count else 1)
+
+
+@pytest.mark.parametrize(("unbinds", "in_the_old_queue"), [(False, 3), (True, 2)])
+def test_a_replaced_queue_duplicates_every_event_until_it_is_unbound(broker, channel, unbinds, in_the_old_queue):
+    channel.exchange_declare("shop", "fanout")
+    declare(channel, {"emails": {}, "emails.new": QUORUM})
+    channel.queue_bind("emails", "shop")
+    channel.basic_publish("shop", "", b"before", mandatory=True)
+    channel.queue_bind("emails.new", "shop")
+    channel.basic_publish("shop", "", b"in between", mandatory=True)
+    if unbinds:
+        channel.queue_unbind("emails", "shop", routing_key="emails")
+    channel.basic_publish("shop", "", b"after", mandatory=True)
+    assert (count(broker, "emails"), count(broker, "emails.new")) == (in_the_old_queue, 2)
 
 
 class TestAPublisher:
@@ -193,6 +235,114 @@ def test_the_production_worker_keeps_its_job_while_redis_is_down(broker, channel
             server.nodes[0].restart()
             until(lambda: count(broker, "jobs") == 0)
         assert store.get("total") == b"5"
+
+
+@pytest.mark.long
+def test_a_job_that_is_kept_beyond_the_consumer_timeout_is_applied_once_after_a_restart():
+    with RabbitMQ().start(external=False) as broker, Redis().start(external=False) as server:
+        # By default, the broker looks for overdue deliveries only once a minute.
+        broker.cli("rabbitmqctl eval 'application:set_env(rabbit, channel_tick_interval, 200).'")
+        arguments = advised_arguments("jobs")
+        arguments["jobs"]["x-consumer-timeout"] = 2000
+        program = f"{cell('12', 'x-12-1')}\nworker({broker.url!r}, {server.url!r}, 'jobs')"
+        with connect(broker.url) as connection, running(program) as worker:
+            channel = connection.channel()
+            declare(channel, arguments)
+            until(lambda: channel.queue_declare("jobs", passive=True).method.consumer_count)
+            server.nodes[0].kill()
+            channel.basic_publish("", "jobs", json.dumps({"id": "job-1", "a": 2, "b": 3}), PERSISTENT)
+            assert "Waiting for Redis" in worker.stdout.readline()
+            until(lambda: broker.queue_depth("jobs") == (1, 0), "the broker to take the job back")
+            server.nodes[0].restart()
+            assert "ChannelWrongStateError" in worker.communicate(timeout=LIMIT_S)[0]
+        with running(program), redis.Redis.from_url(server.url) as store:
+            until(lambda: count(broker, "jobs") == 0)
+            assert (store.get("total"), count(broker, "jobs.dead")) == (b"5", 0)
+
+
+@pytest.mark.long
+def test_a_classic_queue_whose_node_is_down_rejects_a_message_until_the_node_is_back():
+    with RabbitMQ(nodes=3).start(external=False) as cluster:
+        home, other, _ = cluster.nodes
+        with connect(home.url) as connection:
+            declare(connection.channel(), {"orders": {"x-queue-leader-locator": "client-local"}})
+        with connect(other.url) as connection:
+            channel = connection.channel()
+            channel.confirm_delivery()
+
+            def publish():
+                channel.basic_publish("", "orders", b"a book", PERSISTENT, mandatory=True)
+                return True
+
+            home.kill()
+            with pytest.raises(pika.exceptions.NackError):
+                publish()
+            home.restart()
+            until(publish, "a confirm", errors=(pika.exceptions.NackError,))
+        assert count(cluster, "orders") == 1
+
+
+class TestAWorkerThatIsStoppedDuringAJob:
+    """The queue dead-letters any job that is returned, as if other stopping workers had used up its limit."""
+
+    def enqueue_two_jobs(self, channel, queue):
+        arguments = advised_arguments(queue)
+        arguments[queue]["x-delivery-limit"] = 0
+        declare(channel, arguments)
+        for job_id in ("job-1", "job-2"):
+            properties = pika.BasicProperties(message_id=job_id)
+            channel.basic_publish("", queue, json.dumps({"id": job_id, "a": 2, "b": 3}), properties)
+
+    def waiting_and_dead(self, broker, queue):
+        def count_both():
+            return broker.queue_depth(queue), count(broker, f"{queue}.dead")
+
+        def is_one_job_left(counts):
+            depth, dead = counts
+            return depth.unacked == 0 and depth.ready + dead == 1
+
+        depth, dead = until(count_both, "one job to be left", holds=is_one_job_left)
+        return depth.ready, dead
+
+    @pytest.fixture(autouse=True)
+    def deliver_promptly(self, broker, monkeypatch):
+        """Let the broker deliver the next job after each acknowledgement, if the worker is still consuming."""
+        acknowledge = BlockingChannel.basic_ack
+
+        def acknowledge_and_wait(channel, delivery_tag):
+            def has_the_next_job():
+                channel.connection.process_data_events()
+                return channel.get_waiting_message_count()
+
+            acknowledge(channel, delivery_tag)
+            if channel.consumer_tags:
+                until(has_the_next_job)
+
+        monkeypatch.setattr(BlockingChannel, "basic_ack", acknowledge_and_wait)
+
+    @pytest.mark.parametrize("version", [minimal, cell], ids=["acknowledges-first", "cancels-first"])
+    def test_returns_the_next_job_unless_it_cancels_first(self, broker, channel, version, monkeypatch):
+        self.enqueue_two_jobs(channel, "jobs")
+        handlers = {}
+        store = Mock()
+        store.eval.side_effect = lambda *arguments: handlers[signal.SIGTERM](signal.SIGTERM, None)
+        names = {}
+        exec(version("12", "x-12-1").replace("prefetch_count=5", "prefetch_count=1"), names)
+        names["signal"] = Mock(SIGTERM=signal.SIGTERM, signal=handlers.__setitem__)
+        monkeypatch.setattr(redis.Redis, "from_url", Mock(return_value=store))
+        names["worker"](broker.url, "redis://unused", "jobs")
+        expected = (0, 1) if version is minimal else (1, 0)
+        until(lambda: self.waiting_and_dead(broker, "jobs") == expected, f"waiting and dead jobs to be {expected}")
+
+    def test_returns_no_job_in_the_example(self, broker, channel):
+        self.enqueue_two_jobs(channel, "texts")
+        stopping = threading.Event()
+        stopping.set()
+        work = runpy.run_path(str(EXAMPLE))["work"]
+        work.__globals__["count_words"] = Mock(return_value="done")
+        with connect(broker.url) as connection:
+            work(connection.channel(), stopping)
+        assert self.waiting_and_dead(broker, "texts") == (1, 0)
 
 
 class TestTheThreadedWorker:

@@ -121,8 +121,7 @@ def inspect_and_replay_the_dead_letters(shop):
         channel.confirm_delivery()
         for _ in range(3):
             method, properties, body = until(lambda: channel.basic_get("pack.dead"), holds=lambda got: got[0])
-            rabbitmq_shop.publish(channel, "pack", body, properties.headers)
-            channel.basic_ack(method.delivery_tag)
+            rabbitmq_shop.replay(channel, method.delivery_tag, properties, body)
     shop.wait_for_every_effect()
 
 
