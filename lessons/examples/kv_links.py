@@ -8,10 +8,10 @@ LAB_REDIS_URL holds the addresses of the primary and its replicas, separated by 
 different ports: they share all their state. A query is ignored unless a request has claimed the name with that query.
 
 Limits: links survive a crash of Redis only with `appendonly yes`, a power failure only with `appendfsync always`, and
-a full memory only with `maxmemory-policy noeviction`. A failover can lose the latest links. The program trusts the
-first server that accepts writes, so give a primary with two replicas `min-replicas-to-write 1`, or it loses every link
-that it stores while it is isolated. `redis.Sentinel` would find the elected primary. Replace http.server with a web
-framework before you expose the service.
+a full memory only with a `maxmemory` limit and the policy `noeviction`. A failover can lose links. The program trusts
+the first server that accepts writes, so it loses every link that it stores on an isolated primary. With at least two
+replicas, `min-replicas-to-write 1` limits that loss, unless a replica is isolated too. `redis.Sentinel` would find the
+elected primary. Replace http.server with a web framework before you expose the service.
 """
 
 import argparse

@@ -7,17 +7,23 @@ from cassandra import ConsistencyLevel, OperationTimedOut, RequestExecutionExcep
 from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile, NoHostAvailable
 from cassandra.connection import ConnectionException
 from cassandra.policies import FallthroughRetryPolicy, RoundRobinPolicy
+from cassandra.protocol import ErrorMessage
 from cassandra.query import SimpleStatement
 
 from tests.waiting import LIMIT_S
 
 # `RequestExecutionException` covers `Unavailable` and the coordinator's timeouts.
 TEMPORARY_ERRORS = (RequestExecutionException, OperationTimedOut, NoHostAvailable, ConnectionException)
+CAS_WRITE_UNKNOWN = 0x1700  # The driver has no class for this error of protocol version 5.
 TABLES = (
     "seats (seat text PRIMARY KEY, booking text)",
     "prices (seat text PRIMARY KEY, price int)",
     "visits (page text PRIMARY KEY, total counter)",
 )
+
+
+def is_temporary(error):
+    return isinstance(error, TEMPORARY_ERRORS) or (isinstance(error, ErrorMessage) and error.code == CAS_WRITE_UNKNOWN)
 
 
 class ContactPointFirst(RoundRobinPolicy):
@@ -49,7 +55,7 @@ class BoxOffice:
 
     def __init__(self, session):
         self.session = session
-        self.failed_attempts = 0
+        self.errors = []
 
     def execute(self, statement, *parameters):
         """Return the first row of an idempotent statement. Retry with backoff, and raise the error at the deadline."""
@@ -58,9 +64,9 @@ class BoxOffice:
         while True:
             try:
                 return self.session.execute(statement, parameters).one()
-            except TEMPORARY_ERRORS:
-                self.failed_attempts += 1
-                if time.monotonic() > deadline:
+            except Exception as error:
+                self.errors.append(error)
+                if not is_temporary(error) or time.monotonic() > deadline:
                     raise
             time.sleep(random.uniform(0, backoff_s))
             backoff_s = min(2 * backoff_s, 1.0)

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
@@ -147,6 +147,31 @@ def test_a_condition_has_one_winner_only_if_every_write_to_the_row_is_conditiona
         assert [claim("bob"), claim("cid")].count(True) == winners
 
 
+@pytest.mark.parametrize("retries_code_0x1700", [False, True])
+def test_competing_customers_all_get_an_answer_only_if_code_0x1700_is_retried(ring, monkeypatch, retries_code_0x1700):
+    from tests.lessons.advice import box_office
+
+    if not retries_code_0x1700:
+        monkeypatch.setattr(box_office, "CAS_WRITE_UNKNOWN", None)
+    customers = ["ann", "bob", "cid", "dan", "eve"]
+    with box_office_at(ring.nodes[0].port) as office, ThreadPoolExecutor(len(customers)) as pool:
+        # Each node coordinates some of the bookings.
+        office.session.cluster.profile_manager.default.load_balancing_policy.port = None
+
+        def compete_for_a_seat():
+            """Return the seat and its finished bookings if any attempt has ended with the code."""
+            seat = str(uuid.uuid4())
+            calls = {customer: pool.submit(office.book, seat, customer) for customer in customers}
+            wait(calls.values())
+            return any(getattr(error, "code", None) == 0x1700 for error in office.errors) and (seat, calls)
+
+        seat, calls = until(compete_for_a_seat, "a booking with an unknown result")
+        if retries_code_0x1700:
+            assert [customer for customer, call in calls.items() if call.result()] == [office.booking_of(seat)]
+        else:
+            assert {call.exception().code for call in calls.values() if call.exception()} == {0x1700}
+
+
 def test_a_box_office_that_follows_all_the_advice_loses_and_repeats_nothing(ring, nodetool):
     node_a, node_b, node_c = ring.nodes
     with box_office_at(node_b.port) as office, ThreadPoolExecutor() as background:
@@ -178,15 +203,21 @@ def test_a_box_office_that_follows_all_the_advice_loses_and_repeats_nothing(ring
         # All nodes crash before the isolated one has caught up, and stay down through many retries.
         for node in ring.nodes:
             node.kill()
-        failed_before = office.failed_attempts
+        failed_before = len(office.errors)
         dan = background.submit(office.book, "4A", "dan-4")
-        until(lambda: office.failed_attempts > failed_before + 10, "many retries")
+        until(lambda: len(office.errors) > failed_before + 10, "many retries")
         recover(ring)
         assert dan.result()
 
     # The operator repairs the ring, and then a node of the former majority fails.
     nodetool(node_c, "repair", "--full", "advice")
     node_a.kill()
+    ring.wait_for_gossip()
+
+    # The next weekly repair is due during that outage.
+    with pytest.raises(AssertionError, match="not alive"):
+        nodetool(node_c, "repair", "--full", "advice")
+    nodetool(node_c, "repair", "--full", "--force", "advice")
     with box_office_at(node_c.port) as office:
         bookings = [office.booking_of(seat) for seat in ("1A", "2A", "3A", "4A")]
         assert bookings == ["ann-1", "bob-2", owner_of_3a, "dan-4"]
@@ -216,6 +247,7 @@ def test_a_node_that_outlasts_the_tombstones_revives_a_row_unless_it_is_replaced
             nodetool(node, "flush", "advice", "prices")
             nodetool(node, "compact", "advice", "prices")
         assert office.price_of(deleted) is None
+        nodetool(node_a, "repair", "--full", "--force", "advice", "prices")  # This skips the stopped node.
 
         if is_replaced:
             replace_with_an_empty_node(ring, node_c)

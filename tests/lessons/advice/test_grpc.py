@@ -141,6 +141,28 @@ def test_only_a_second_server_passes_a_health_check_beside_a_guarded_and_busy_on
     assert statuses == ["RESOURCE_EXHAUSTED", "OK"]
 
 
+def test_a_call_that_a_busy_server_rejects_is_applied_only_by_a_retry():
+    applied = []
+    finish = threading.Event()
+
+    def slow_deposit(request, context):
+        applied.append(request)
+        finish.wait(LIMIT_S)
+        return b""
+
+    methods = {"Deposit": grpc.unary_unary_rpc_method_handler(slow_deposit)}
+    with started(methods, maximum_concurrent_rpcs=1) as port, channel_to(port) as channel:
+        deposit = channel.unary_unary("/greeter.Bank/Deposit")
+        first = deposit.future(b"first", timeout=LIMIT_S)
+        until(lambda: applied, "the first call")
+        status = status_of(deposit, b"second")
+        finish.set()
+        first.result()
+        assert (status, applied) == ("RESOURCE_EXHAUSTED", [b"first"])
+        until(lambda: status_of(deposit, b"second") == "OK", "a retry to succeed")
+    assert applied == [b"first", b"second"]
+
+
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="Only Linux has several loopback addresses by default.")
 def test_round_robin_finds_new_servers_only_if_connections_have_a_maximum_age(tmp_path, monkeypatch):

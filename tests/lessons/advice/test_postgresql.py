@@ -1,17 +1,25 @@
-"""A shop that follows lesson 15's advice on PostgreSQL sells each order's bicycle once, and leaves no row locked."""
+"""A shop that follows lesson 15's advice on PostgreSQL sells each order's bicycle once, and leaves no row locked.
 
+A cache that follows lesson 20's advice is never filled from an old snapshot.
+"""
+
+import ast
 import contextlib
 import functools
 import itertools
 import signal
 import threading
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
+import redis
 
-from labsupport import PostgreSQL
+from labsupport import PostgreSQL, Redis
 from labsupport.lessons.l15_transactions.process import run_in_process
+from tests.lessons.copied import cell
 from tests.lessons.test_rpc_and_messaging_advice import definitions
 from tests.waiting import LIMIT_S, until
 
@@ -119,6 +127,65 @@ def test_numbered_attempts_sell_once_also_if_the_whole_request_is_repeated(shop)
         shop.buy("order-1")
         assert (shop.prepared(), shop.sales()) == ([], (1, 1))
     assert shop.failed_attempts == ["order-1:1"] * 2
+
+
+@pytest.mark.parametrize(("starts_again_at_1", "sales"), [(False, (2, 2)), (True, (1, 1))])
+def test_a_repeated_request_buys_again_unless_its_attempts_start_at_1(shop, starts_again_at_1, sales):
+    shop.buy("order-1")
+    shop.attempt("order-1:1" if starts_again_at_1 else "order-1:2")
+    assert shop.sales() == sales
+
+
+@pytest.mark.parametrize(("checks_the_reply", "sales"), [(False, (1, 0)), (True, (0, 0))])
+def test_the_bank_commits_alone_after_a_caught_error_unless_the_reply_to_prepare_is_checked(
+    shop, checks_the_reply, sales
+):
+    psycopg = shop.psycopg
+
+    class CatchingConnection(psycopg.Connection):
+        def execute(self, *arguments):
+            with contextlib.suppress(psycopg.errors.CheckViolation):
+                cursor = super().execute(*arguments)
+                # A coordinator that ignores the reply takes every statement without an error for a yes vote.
+                return cursor if checks_the_reply else SimpleNamespace(statusmessage="PREPARE TRANSACTION")
+            return None
+
+    shop.execute(shop.depot, "ALTER TABLE stock ADD CHECK (quantity >= 5)")
+    driver = SimpleNamespace(connect=CatchingConnection.connect, errors=psycopg.errors)
+    shop.lesson = definitions("15", "coordinator", psycopg=driver, execute=shop.execute)
+    errors = psycopg.errors
+    with pytest.raises(errors.InFailedSqlTransaction if checks_the_reply else errors.UndefinedObject):
+        shop.attempt("order-1:1")
+    shop.recover()
+    assert (shop.prepared(), shop.sales()) == ([], sales)
+
+
+@pytest.mark.parametrize("level", ["REPEATABLE READ", "SERIALIZABLE"])
+@pytest.mark.parametrize(("starts_a_new_transaction", "cached"), [(False, "100"), (True, "70")])
+def test_a_token_prevents_a_stale_fill_only_if_the_query_starts_a_new_transaction(
+    shop, level, starts_a_new_transaction, cached
+):
+    with (
+        Redis().start(external=False) as server,
+        redis.Redis.from_url(server.url, decode_responses=True) as cache,
+        shop.psycopg.connect(shop.bank.url, autocommit=True) as reader,
+    ):
+        lesson = {"cache": cache, "uuid": uuid, "TTL_S": 300, "query_price": None}
+        script, function, *_ = ast.parse(cell("20", "token-run")).body
+        exec(ast.unparse(ast.Module([script, function], type_ignores=[])), lesson)
+
+        def query(name):
+            if starts_a_new_transaction:
+                reader.execute("COMMIT")
+                reader.execute(f"BEGIN ISOLATION LEVEL {level}")
+            return reader.execute("SELECT balance FROM accounts WHERE name = %s", [name]).fetchone()[0]
+
+        reader.execute(f"BEGIN ISOLATION LEVEL {level}")
+        reader.execute("SELECT count(*) FROM purchases")  # The first query takes the snapshot.
+        shop.buy("order-1")
+        cache.delete("price:ann")
+        lesson["read_price_with_token"]("ann", query)
+        assert cache.get("price:ann") == cached
 
 
 def test_for_update_locks_the_rows_of_a_sum_only_if_the_program_adds_them_up(shop):

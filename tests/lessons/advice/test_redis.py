@@ -117,6 +117,68 @@ def test_the_append_only_file_must_be_written_before_a_restart(server, is_turned
         assert client.get("balance") == balance
 
 
+def test_a_server_rejects_writes_only_once_maxmemory_is_set(server):
+    with client_of(server) as client:
+        assert client.config_get("maxmemory*").items() >= {"maxmemory": "0", "maxmemory-policy": "noeviction"}.items()
+        limit = client.info("memory")["used_memory"] + 1_000_000
+        assert client.setrange("large", 5_000_000, "x")
+        assert client.set("order-1", "paid")
+        client.config_set("maxmemory", limit)
+        with pytest.raises(redis.OutOfMemoryError):
+            client.set("order-2", "paid")
+        assert client.get("order-1") == "paid"
+
+
+def require_a_replica(cluster, max_lag_s=10):
+    for node in cluster.nodes:
+        with client_of(node) as client:
+            client.config_set("min-replicas-to-write", 1, "min-replicas-max-lag", max_lag_s)
+
+
+def accepts_a_write(client):
+    try:
+        return client.incr("writes")
+    except redis.ResponseError as error:
+        if "NOREPLICAS" not in str(error):
+            raise
+        return False
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("replicas", [1, 2])
+def test_min_replicas_to_write_allows_writes_after_a_failover_only_with_two_replicas(replicas):
+    with Redis(nodes=3).start(external=False) as cluster:
+        require_a_replica(cluster)
+        old_primary, *others = cluster.nodes
+        for node in [*others[replicas:], old_primary]:
+            node.kill()
+        with client_of(cluster.leader(timeout_s=LIMIT_S)) as client:
+            if replicas == 1:
+                assert not accepts_a_write(client)
+            else:
+                until(lambda: accepts_a_write(client), "the other replica to follow the new primary")
+
+
+@pytest.mark.long
+def test_a_primary_that_is_isolated_with_a_replica_loses_writes_that_only_wait_reports():
+    with Redis(nodes=3, partitions=True).start(external=False) as cluster, client_of(cluster.nodes[0]) as client:
+        old_primary, near, far = cluster.nodes
+        require_a_replica(cluster, max_lag_s=3)
+        cluster.partition([[old_primary, near], [far, *cluster.sentinels]])
+        until(lambda: cluster.leader(timeout_s=LIMIT_S) is far, "the failover")
+        until(lambda: client.info("replication")["min_slaves_good_slaves"] == 1, "min-replicas-max-lag to pass")
+        until(lambda: accepts_a_write(client), "a write to the old primary")
+        assert client.wait(2, 100) < 2
+        cluster.heal()
+        until(lambda: has_lost_its_writes(old_primary), "the old primary to discard its writes")
+
+
+def has_lost_its_writes(node):
+    with contextlib.suppress(redis.ConnectionError), client_of(node) as client:
+        return client.get("writes") is None
+    return False
+
+
 def has_written_its_file(client):
     persistence = client.info("persistence")
     return not persistence["aof_rewrite_in_progress"] and not persistence["aof_rewrite_scheduled"]

@@ -76,6 +76,27 @@ def test_only_an_upgraded_client_notices_a_new_exception_of_a_void_method(tmp_pa
                 assert caller.call("pay") is None
 
 
+@pytest.mark.parametrize("handler_catches_it", [False, True])
+def test_a_handlers_own_transport_error_closes_the_connection_unless_it_is_caught(api, caplog, handler_catches_it):
+    from thrift.transport.TTransport import TTransportException
+
+    def pay_downstream(key, cents):
+        try:
+            with contextlib.closing(solution()["Caller"](api.Till, free_port(), "compact", "framed", LIMIT_S)) as bank:
+                return bank.call("pay", key, cents)
+        except TTransportException as error:
+            if handler_catches_it:
+                raise api.Declined("the bank is unreachable") from error
+            raise
+
+    with serving(api.Till.Processor(SimpleNamespace(pay=pay_downstream)), plain_listener()) as port:
+        caller = solution()["Caller"](api.Till, port, "compact", "framed", LIMIT_S)
+        with contextlib.closing(caller), pytest.raises(api.Declined if handler_catches_it else TTransportException):
+            caller.call("pay", "order-1", 10)
+    # The socket logs its failure to connect, but neither the server nor the processor logs anything.
+    assert {record.name for record in caplog.records} <= {"thrift.transport.TSocket"}
+
+
 @pytest.mark.parametrize("handles_tls", ["TSSLServerSocket", "proxy"])
 def test_a_stalled_handshake_blocks_other_clients_unless_a_proxy_handles_tls(api, handles_tls):
     from thrift.transport.TSSLSocket import TSSLServerSocket
