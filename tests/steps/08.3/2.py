@@ -4,6 +4,7 @@ from cassandra import OperationTimedOut, ReadTimeout, WriteTimeout
 from cassandra.cluster import NoHostAvailable
 
 # After any of these errors, the statement may or may not have been applied.
+# Several nodes can raise two more, which the note below the check lists.
 RETRYABLE_ERRORS = (OperationTimedOut, ReadTimeout, WriteTimeout, NoHostAvailable)
 
 def book(session, seat, person):
