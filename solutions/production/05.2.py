@@ -1,6 +1,6 @@
 import logging
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 class InvalidJob(Exception):
     """`apply` raises this exception for a job that can never succeed."""
@@ -44,7 +44,8 @@ def consume(options, topic, apply):
             if message is None:
                 continue
             if message.error():
-                if message.error().fatal():
+                # The consumer never recovers from this error, although its fatal() returns False.
+                if message.error().code() == KafkaError._FATAL:
                     raise KafkaException(message.error())
                 logging.warning("Polling failed: %s", message.error())
                 continue

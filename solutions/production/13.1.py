@@ -53,12 +53,13 @@ def production_application(rabbit_url, store_url, read):
     )
     arguments = {
         "x-queue-type": "quorum",
-        "x-overflow": "reject-publish",
-        "x-dead-letter-strategy": "at-least-once",
+        "x-overflow": "reject-publish",  # The next setting requires this one.
+        "x-dead-letter-strategy": "at-least-once",  # The default can lose dead letters.
         "x-dead-letter-exchange": "",
         "x-dead-letter-routing-key": "tasks.dead",
     }
-    exchange = Exchange("tasks", type="topic")  # Retries can then wait in the broker.
+    # A direct exchange would make delayed retries wait in a worker and block it.
+    exchange = Exchange("tasks", type="topic")
     app.conf.task_queues = [Queue("tasks", exchange, "tasks", queue_arguments=arguments)]
 
     # With a delivery limit, inspecting a dead letter repeatedly would delete it.

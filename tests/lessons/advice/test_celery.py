@@ -45,6 +45,10 @@ def slow_once():
 def crashes_once():
     work(lambda: os.kill(os.getpid(), signal.SIGKILL))
 
+@app.task(name="exhausts_memory_once")
+def exhausts_memory_once():
+    work(lambda: bytearray(2**62))
+
 @app.task(name="fails_once", acks_late=True, retry_backoff=True, autoretry_for={temporary_errors})
 def fails_once():
     work(disconnect)
@@ -128,24 +132,25 @@ class Site:
         with pika.BlockingConnection(pika.URLParameters(self.url)) as connection:
             yield connection.channel()
 
-    def deploy(self, advised, extra=""):
+    def deploy(self, advised, extra="", result_backend=""):
         """Start a worker for the table's tasks, with the lesson's configuration or with Celery's defaults."""
         source = APPLICATION.format(
             store_url=self.backend.url,
             configuration=f"{CONFIGURATION if advised else ''}\n{extra}",
             temporary_errors="(ConnectionError,)" if advised else "()",
         )
-        self.deploy_source(source, advised)
+        self.deploy_source(source, advised, result_backend)
 
-    def deploy_source(self, source, advised):
+    def deploy_source(self, source, advised, result_backend=""):
         path = self.folder / "tasks.py"
         path.write_text(source)
-        workers = CeleryWorkers(path, broker=self.url, backend=self.backend, nodes=1)
+        variables = {"CELERY_RESULT_BACKEND": result_backend}
+        workers = CeleryWorkers(path, broker=self.url, backend=self.backend, nodes=1, variables=variables)
         self.worker = self.stack.enter_context(workers.start()).nodes[0]
         self.app = self.stack.enter_context(producer(self.url, advised))
 
     def send(self, task, *arguments, **options):
-        self.app.send_task(task, arguments, ignore_result=True, **options)
+        self.app.send_task(task, arguments, **options)
 
     def count(self, name):
         return int(self.store.get(name) or 0)
@@ -293,6 +298,41 @@ def test_a_dead_letter_waits_until_its_queue_is_declared(site):
     site.broker.nodes[0].terminate()  # A restart saves the wait for the broker's next attempt.
     site.broker.nodes[0].restart()
     site.assert_outcome("dead-lettered")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("uses_backend", [True, False])
+def test_an_outage_of_the_result_backend_dead_letters_a_successful_task_and_blocks_a_crashed_one(site, uses_backend):
+    results = site.stack.enter_context(Redis().start(external=False))
+    site.deploy(advised=True, result_backend=results.url if uses_backend else "")
+    results.nodes[0].kill()
+    site.send("succeeds")
+    site.assert_outcome("done")
+    site.wait_for_empty_queue()
+    if uses_backend:
+        site.assert_outcome("dead-lettered")
+    else:
+        assert site.depth("tasks.dead") == 0
+
+    site.store.flushall()
+    site.send("crashes_once")
+    if uses_backend:
+        site.wait_for_log("mark_as_retry")
+        results.nodes[0].restart()
+        until(lambda: site.depth("tasks") == 2, "the retry to wait behind the unacknowledged task")
+        assert site.count("done") == 0
+        site.worker.kill()
+        site.worker.restart()
+    site.assert_outcome("done")
+
+
+@pytest.mark.long
+def test_a_memory_error_ends_the_whole_worker_and_its_task_is_redelivered(site):
+    site.deploy(advised=True)
+    site.send("exhausts_memory_once")
+    until(lambda: site.worker.state != "running", "the worker to exit")
+    site.worker.restart()
+    site.assert_outcome("done")
 
 
 def test_the_production_version_has_the_lessons_configuration():

@@ -155,6 +155,61 @@ def test_the_production_consumer_keeps_an_invalid_job_that_it_cannot_set_aside(s
         assert receive(consumer).offset() == 0
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("loop", ["ignores errors", "lesson", "production"])
+def test_a_static_member_whose_id_is_still_in_use_recovers_only_by_restarting(server, topic, loop):
+    import confluent_kafka
+    from confluent_kafka import KafkaError, KafkaException
+
+    group = f"{topic}-workers"
+    identity = {"group.protocol": "consumer", "group.instance.id": "worker-1"}
+
+    class Finished(Exception):
+        """Ends a loop at its first job."""
+
+    def finish(job):
+        raise Finished
+
+    def static_member(settings):
+        # With this protocol, the broker sets the session's timings.
+        kept = {name: value for name, value in settings.items() if not name.startswith(("session.", "heartbeat."))}
+        return confluent_kafka.Consumer({**kept, **identity, "group.id": group})
+
+    def run_loop():
+        if loop == "lesson":
+            worker = definitions("05", "worker", server=server, KafkaException=KafkaException).worker
+            worker.__globals__["Consumer"] = static_member
+            beside(worker, topic, finish, False).result(LIMIT_S)
+        else:
+            consume = definitions("05", "x-05-2").consume
+            consume.__globals__["Consumer"] = static_member
+            beside(consume, server.options, topic, finish).result(LIMIT_S)
+
+    # To the broker, this member looks like a crashed one whose session has not expired yet.
+    send(server, topic, "job 1")
+    with new_consumer(server, group, **identity) as predecessor:
+        predecessor.subscribe([topic])
+        receive(predecessor)
+        if loop == "ignores errors":
+            stuck = new_consumer(server, group, **identity)
+            stuck.subscribe([topic])
+            error = receive(stuck).error()
+            assert (error.code(), error.fatal()) == (KafkaError._FATAL, False)
+        else:
+            with pytest.raises(KafkaException, match="instance ID is still used"):
+                run_loop()
+
+    if loop == "ignores errors":
+        with new_consumer(server, group, **identity) as restarted:
+            restarted.subscribe([topic])
+            assert receive(restarted).value() == b"job 1"
+        assert stuck.poll(1) is None
+        stuck.close()
+    else:
+        with pytest.raises(Finished):
+            run_loop()
+
+
 @pytest.fixture
 def cluster(monkeypatch):
     """Start three brokers with Kafka's default timings, in place of the course's short ones."""

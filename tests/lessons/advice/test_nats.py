@@ -117,6 +117,56 @@ async def test_only_add_consumer_changes_an_existing_consumer(server):
         assert (await worker.consumer_info()).config.ack_wait == 300
 
 
+@pytest.mark.parametrize("passes_whole_config", [False, True])
+@in_event_loop
+async def test_add_consumer_keeps_the_subject_filter_only_with_the_whole_configuration(server, passes_whole_config):
+    async with jetstream(server, retention="interest") as js:
+        worker = await js.pull_subscribe("shop.placed", durable="worker")
+        if passes_whole_config:
+            config = (await worker.consumer_info()).config
+            config.ack_wait = 60
+            await js.add_consumer("SHOP", config)
+        else:
+            await js.add_consumer("SHOP", durable_name="worker", ack_wait=60)
+        await js.publish("shop.placed", b"order 4")
+        config = (await worker.consumer_info()).config
+        assert (config.ack_wait, config.filter_subject) == (60, "shop.placed" if passes_whole_config else None)
+        assert await stored(js) == (1 if passes_whole_config else 0)
+
+
+@pytest.mark.parametrize("sets_aside", [False, True])
+@in_event_loop
+async def test_a_thousand_failing_orders_block_a_healthy_one_unless_they_are_set_aside(server, sets_aside):
+    async with jetstream(server) as js:
+        await js.add_stream(name="DEAD", subjects=["dead"])
+        worker = await js.pull_subscribe("shop.>", durable="worker")
+        await asyncio.gather(*(js.publish("shop.placed", b"failing") for _ in range(1000)))
+        await js.publish("shop.placed", b"healthy")
+
+        async def fail(message):
+            if sets_aside and message.metadata.num_delivered > 1:
+                await nats_billing.set_aside(js, message)
+            else:
+                await message.nak(delay=0.01 if message.metadata.num_delivered == 1 else 3600)
+
+        failures = 0
+        healthy = []
+        while failures < 2000 or (sets_aside and not healthy):
+            messages = await worker.fetch(batch=max(1, min(100, 2000 - failures)), timeout=LIMIT_S)
+            healthy += [message for message in messages if message.data == b"healthy"]
+            failing = [message for message in messages if message.data == b"failing"]
+            await asyncio.gather(*map(fail, failing))
+            failures += len(failing)
+
+        if sets_aside:
+            assert await stored(js, "DEAD") == 1000
+        else:
+            with pytest.raises(asyncio.TimeoutError):
+                await worker.fetch(timeout=0.3)
+            info = await worker.consumer_info()
+            assert (healthy, info.num_ack_pending, info.num_pending) == ([], 1000, 1)
+
+
 @pytest.mark.parametrize(("drain_timeout_s", "job_s", "expected"), [(0.1, 3600, 0), (LIMIT_S, 0.1, 3)])
 @in_event_loop
 async def test_a_drain_discards_what_outlasts_its_timeout(server, drain_timeout_s, job_s, expected):
