@@ -48,6 +48,25 @@ def test_a_retry_erases_a_newer_write_unless_it_keeps_its_condition(url, is_cond
     assert read_balance(url)[0] == balance
 
 
+@pytest.mark.parametrize(("target", "field", "value"), [("VERSION", "version", "ann"), ("MOD", "mod_revision", "bob")])
+def test_only_a_condition_on_mod_revision_stays_false_after_the_key_is_recreated(url, target, field, value):
+    key = etcd.coded("seat")
+    etcd.put(url, "seat", "free")
+    (seen,) = etcd.ask(url, "kv/range", key=key)["kvs"]
+
+    def anns_write(url):
+        condition = {"key": key, "target": target, field: seen[field]}
+        etcd.ask(
+            url, "kv/txn", compare=[condition], success=[{"request_put": {"key": key, "value": etcd.coded("ann")}}]
+        )
+
+    lose_the_response(url, anns_write)
+    etcd.delete(url, "seat")
+    etcd.put(url, "seat", "bob")
+    anns_write(url)
+    assert etcd.get(url, "seat") == value
+
+
 @pytest.mark.parametrize(("has_request_id", "balance"), [(False, 20), (True, 10)])
 def test_an_increment_that_starts_over_is_applied_twice_unless_it_has_a_request_id(url, has_request_id, balance):
     if has_request_id:

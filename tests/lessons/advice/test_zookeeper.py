@@ -96,6 +96,20 @@ def test_only_a_request_id_tells_whose_increment_was_applied(server, looks_for, 
         assert json.loads(ann.get("/counter")[0])["count"] == count
 
 
+@pytest.mark.parametrize(("reconnects_first", "znode_remains"), [(False, True), (True, False)])
+def test_a_client_must_reconnect_before_it_stops_to_remove_its_znode(server, reconnects_first, znode_remains):
+    with Proxy(server.hosts) as network, connect(network.url) as leader, connect(server.hosts) as successor:
+        path = leader.create("/resigning/n-", ephemeral=True, sequence=True, makepath=True)
+        network.blackhole()
+        network.reset()
+        until(lambda: not leader.connected, "the client to notice")
+        if reconnects_first:
+            network.heal()
+            until(lambda: leader.connected, "the client to reconnect")
+        leader.stop()
+        assert (successor.exists(path) is not None) == znode_remains
+
+
 @pytest.mark.parametrize(("kind", "rises"), [("sequence number", False), ("czxid", True)])
 def test_only_the_czxid_keeps_rising_when_the_parent_is_recreated(server, kind, rises):
     def lead_once():
