@@ -62,8 +62,9 @@ def worker(rabbit_url, store_url, queue):
         is_stored = call_redis(store.eval, add_once, 2, "sums", "total", job_id, amount)
         cancel_if_stopping()
         if is_stored:
-            # If an outage outlasted the consumer timeout, this raises because the channel is
-            # closed. The supervisor restarts the worker, which skips the job as a duplicate.
+            # If an outage outlasted the consumer timeout, the broker has closed the channel or,
+            # since RabbitMQ 4.3, cancelled the consumer. Either ends the worker, so the supervisor
+            # must restart it even after a clean exit. It then skips the job as a duplicate.
             channel.basic_ack(delivery_tag)
 
     # A worker that starts during an outage must not take a job.
