@@ -254,7 +254,7 @@ def test_a_job_that_is_kept_beyond_the_consumer_timeout_is_applied_once_after_a_
             assert "Waiting for Redis" in worker.stdout.readline()
             until(lambda: broker.queue_depth("jobs") == (1, 0), "the broker to take the job back")
             server.nodes[0].restart()
-            assert "ChannelWrongStateError" in worker.communicate(timeout=LIMIT_S)[0]
+            worker.communicate(timeout=LIMIT_S)  # It exits with an error, or cleanly since RabbitMQ 4.3.
         with running(program), redis.Redis.from_url(server.url) as store:
             until(lambda: count(broker, "jobs") == 0)
             assert (store.get("total"), count(broker, "jobs.dead")) == (b"5", 0)
