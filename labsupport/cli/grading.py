@@ -92,7 +92,10 @@ def _add_weekly_options(parser: argparse.ArgumentParser) -> None:
     add("places", nargs="*", metavar="SUBMISSIONS", help=words)
     words = "the folder that keeps the whole term's submissions, marks and policy (term.toml)"
     add("--out", required=True, type=Path, metavar="DIR", help=words)
-    words = "a class list as CSV or .xlsx: a gradebook export, Moodle's grading worksheet, or a column of names"
+    words = (
+        "a class list as CSV or .xlsx: Canvas's gradebook or Moodle's grading worksheet, for which the marks are "
+        "exported, or a column of names"
+    )
     add("--class", dest="roster", type=Path, metavar="FILE", help=words)
     words = (
         "what the submissions count for, such as week-01, 12 or tour; may be repeated (default: every lesson in them)"
@@ -133,9 +136,11 @@ def _add_decision_options(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument_group("instead of deciding in `review`", words).add_argument
     words = "your changes to marks, in the columns learner, lesson, points, late and comment (default: DIR/changes.csv)"
     add("--changes", type=Path, metavar="CSV", help=words)
-    words = "export marks that went down or differ from the LMS; may be repeated (without MARKS: all of them)"
+    words = "with --class, export marks that lower or replace those in the LMS; may be repeated (without MARKS: all)"
     add("--accept", action="append", nargs="?", const="all", default=[], metavar="MARKS", help=words)
-    words = "apply your earlier lines in changes.csv to the resubmitted work too; may be repeated"
+    words = "with --class, also export the marks that an earlier file had, and that Canvas still lacks"
+    add("--repeat", action="store_true", help=words)
+    words = "keep your earlier decisions for the present work too; may be repeated"
     add("--reconfirm", action="append", default=[], metavar="MARKS", help=words)
 
 

@@ -12,11 +12,11 @@
 6. Isolate. A worker runs the same check as the notebook, with the child processes in a `sandbox`. They are forked from
    a *zygote*, a process that has everything imported.
 7. Mark. `verdicts` and `gradebook` compute the marks from the verdicts, the instructor's decisions and the policy. One
-   learner's marks for one assignment are a *paper*. `versions` and `resubmissions` relate the decisions to resubmitted
-   work.
-8. Compare. `term.ledger` remembers the marks of earlier runs, explains each change, and holds back those that need the
-   instructor's consent. With `term.deliveries` and `reports.imports`, it knows what the LMS already has.
+   learner's marks for one assignment are a *paper*. `decisions` finds the lines of changes.csv that apply, and
+   `resubmissions` asks what new work means for them.
+8. Compare. `term.ledger` remembers the marks of earlier runs, and explains each change. `term.deliveries` compares the
+   marks with the gradebook that the instructor has given, and chooses the rows to export.
 9. Report. `reports` writes the tables, the pages and the LMS exports.
-10. Review. `review` serves forms that edit changes.csv. It repeats Mark and Compare for the affected assignment, and
-    records marks only with an export.
+10. Review. `review` serves forms that edit changes.csv. It repeats Mark for the affected assignment, and records marks
+    only with an export.
 """

@@ -15,7 +15,7 @@ import json
 import os
 import secrets
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -36,7 +36,7 @@ from labsupport.grading.judging import Judge
 from labsupport.grading.options import Options, known
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.remote import addresses
-from labsupport.grading.reports import exports, imports, pages, register, summary, tables
+from labsupport.grading.reports import differences, exports, pages, register, summary, tables
 from labsupport.grading.reports.stamps import Stamps
 from labsupport.grading.results import Paper, Results
 from labsupport.grading.sandbox import confinement, sandbox, users
@@ -89,20 +89,13 @@ def load_course(out: Path, names: Sequence[str], has_extra: bool = False) -> Cou
     return Course(pristine, problems, weaknesses, settings, fingerprint(settings.modules))
 
 
-def grade(
-    places: Sequence[str],
-    out: Path,
-    options: Options,
-    progress: Callable[[int, int], None],
-    ask: imports.Ask = imports.no_answer,
-) -> Results:
+def grade(places: Sequence[str], out: Path, options: Options, progress: Callable[[int, int], None]) -> Results:
     """Grade a class and write all results into a folder.
 
     Args:
         places: Folders, archives and notebooks to add. Without any, the marks on record are computed again.
         out: The results folder, which also holds the journal.
         progress: Called with the number of judged answers and their total.
-        ask: Called to learn whether the last tables for Canvas were imported, if no fresh class list shows it.
 
     Raises:
         LearnerError: There is nothing to grade, or an option or a table is not understood.
@@ -114,7 +107,7 @@ def grade(
     options.exercises(lessons, PolicyFile(out).policy(lessons))  # A mistake is reported before the folder is touched.
     servers = addresses.parse(options.broker, options.results, options.tls_ca) if options.broker else None
     with migration.opened(out) as journal, Downloads(out) as downloads, contextlib.ExitStack() as pools:
-        term = Term(out, options, lessons, journal, downloads, places)
+        term = Term(out, options, lessons, journal, downloads)
         remote = _remote_pool(servers, course.fingerprint, journal, resume=not options.once_more) if servers else None
         term.add(places)
         pool: Runner = pools.enter_context(Pool(course.settings, options.jobs))
@@ -145,19 +138,19 @@ def grade(
             judge.judge(others, pool, progress)
         judge.judge(selected, pool, progress, again=again, replace_outdated=options.regrade)
         pools.close()
-        return write_reports(term, filed, verdicts, course, out, ask)
+        return write_reports(term, filed, verdicts, course, out)
 
 
-def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, out: Path, ask: imports.Ask) -> Results:
+def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, out: Path) -> Results:
     """Enter the marks into the ledger, and write the exports, the tables and the pages."""
     with disk_errors_explained("writing the results", out):
-        found, sheets = term.results(filed, verdicts, ask)
+        found, imports = term.results(filed, verdicts)
         problems = (*course.problems, *found.problems, *outputs.back_up_changed(out, term.ledger.names))
         found = dataclasses.replace(found, problems=problems, weaknesses=course.weaknesses)
         stamps = Stamps(out, version=f"{course.fingerprint} {found.seed}")
-        found = exports.write(
-            found, out, term.for_canvas, term.lists.current, sheets, term.delivered, term.ledger.names, stamps
-        )
+        rows = term.ledger.rows.items()
+        unchosen = {(learner, name) for learner, own in rows for name, row in own.items() if row.is_unchosen}
+        found = exports.write(found, out, imports, unchosen, term.ledger.names, stamps)
         tables.write(found, out, stamps)
         register.write(
             filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, term.ledger.versions, out
@@ -165,7 +158,7 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
         pages.write(found, out, stamps)
         stamps.save()
         outputs.remember(out, term.ledger.names)
-    term.reported(found)
+        term.reported(found)
     return found
 
 
@@ -234,10 +227,10 @@ def main(arguments: argparse.Namespace) -> int:
         print(json.dumps(found.as_json(), indent=1, ensure_ascii=False))
         with contextlib.redirect_stdout(sys.stderr):
             _show_changes(found, arguments.out)
+            _show_export(found, arguments.out)
     else:
         _show(found, arguments.out)
-    for reminder in filter(None, (export.reminder for export in found.exports)):
-        print(printable(reminder), file=sys.stderr if arguments.json else sys.stdout)
+        _show_export(found, arguments.out)
     return int(found.needs_review)
 
 
@@ -285,35 +278,12 @@ def _grade_with_consent(places: Sequence[str], out: Path, options: Options) -> R
 
 
 def _grade_with_progress(places: Sequence[str], out: Path, options: Options) -> Results:
-    with contextlib.ExitStack() as display:
-
-        def ask(written: Mapping[str, str]) -> Mapping[str, bool]:
-            display.close()  # The progress bar would draw over the question.
-            return _ask_about_imports(written)
-
-        return grade(places, out, options, display.enter_context(_progress_display()), ask)
+    with _progress_display() as progress:
+        return grade(places, out, options, progress)
 
 
 def _has_terminal() -> bool:
     return sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty()
-
-
-def _ask_about_imports(written: Mapping[str, str]) -> dict[str, bool]:
-    """Act as an `imports.Ask` on the terminal. Each wrong answer has a cost, so Enter alone chooses neither."""
-    answers: dict[str, bool] = {}
-    if not _has_terminal():
-        return answers
-    print("An import replaces marks that were typed in Canvas, so imported rows are left out.", file=sys.stderr)
-    for name, time in written.items():
-        while name not in answers:
-            question = imports.QUESTION.format(file=imports.file_name(name), written=time)
-            print(f"{question} [y/n] ", end="", file=sys.stderr, flush=True)
-            if not (line := sys.stdin.readline()):
-                print(file=sys.stderr)
-                return answers
-            if (word := line.strip().lower()) in ("y", "yes", "n", "no"):
-                answers[name] = word.startswith("y")
-    return answers
 
 
 def _show(found: Results, out: Path) -> None:
@@ -343,9 +313,9 @@ def _show(found: Results, out: Path) -> None:
     if found.learners or found.needs_review:
         print(f"Graded with seed {found.seed}. The results are in {out}, with an overview in index.html.")
     review = review_advice.command_for(out)
-    if not found.needs_review:
+    if not found.open and not found.unresolved:
         print("All submissions were graded." if found.learners else f"There are no marks yet. See {out / 'term.toml'}.")
-        if found.learners:
+        if found.learners and not found.differences:
             print(f"To read the answers, give partial credit and download the exports, run: {review}")
         return
     if not found.unresolved and set(pages.open_by_reason(found)) == {BY_HAND}:
@@ -363,7 +333,7 @@ def _show(found: Results, out: Path) -> None:
     if any(mark.verdict.outcome is Outcome.UNKNOWN and mark.code and not mark.is_by_hand for mark in found.marks):
         print("To repeat a check that gave no result, run the same command again.")
     if found.open:
-        print(f"Undecided and waiting marks are not exported. To decide them in your browser, run: {review}")
+        print(f"Undecided marks are not exported. To decide them in your browser, run: {review}")
 
 
 def _show_changes(found: Results, out: Path) -> None:
@@ -376,11 +346,39 @@ def _show_changes(found: Results, out: Path) -> None:
         print(f"  {out / register.HISTORY} lists the others.")
 
 
+def _show_export(found: Results, out: Path) -> None:
+    """Print the rows that differ from the gradebook, and then every file that remains to be imported."""
+    differing = differences.by_assignment(found)
+    header = ["learner", f"{found.system} now", "new mark", "exported", "why"]
+    for rows in differing.values():
+        cells = [
+            [row.person, differences.present(row, found.system), f"{row.new:g}", differences.action(row), row.why]
+            for row in rows
+        ]
+        print()
+        print(Table(differences.heading(rows, found.system), header, [list(map(printable, row)) for row in cells]))
+    if differing:
+        print()
+    elif found.differences:
+        print(f"{found.system} already has every decided mark.")
+    if any(row.is_unchosen for row in found.differences):
+        review = review_advice.command_for(out)
+        print(
+            f"To lower or replace a mark in {found.system}, add --accept LEARNER, or choose under Export in: {review}"
+        )
+    for line in found.reminders:
+        print(printable(line))
+    if earlier := [one.name for one in found.exports if not one.is_new and one.name.endswith(".csv")]:
+        print(printable(f"From earlier exports, to import only if you have not done so yet: {', '.join(earlier)}."))
+    for export in (one for one in found.exports if one.is_new):
+        print(printable(f"{out / export.name}: {export.description}"))
+
+
 def _cell(paper: Paper | None) -> str:
     if paper is None:
         return ""
     if paper.open == [BY_HAND]:
         return f"{paper.points} of {paper.of} so far"
     if paper.open:
-        return "waiting" if paper.held else "undecided"
+        return "undecided"
     return "excused" if paper.excused else f"{paper.points} of {paper.of}"

@@ -10,15 +10,16 @@ import collections
 import dataclasses
 import datetime
 import functools
-import shlex
 from collections.abc import Collection, Mapping, Sequence
 
 from labsupport.checks.exercise import Exercise
 from labsupport.grading import records, resubmissions, totals, versions
 from labsupport.grading.assembly import similarity
 from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.bases import Standing
 from labsupport.grading.collect import MAX_VERSIONS, Notebook, Refused
-from labsupport.grading.intake.instructor import NO_CHANGE, Adjustment, Adjustments, Lapsed, Version, Work
+from labsupport.grading.decisions import Decisions, Version, Work
+from labsupport.grading.intake.instructor import NO_CHANGE, Adjustment
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.mark_tables import MarkTable
 from labsupport.grading.intake.names import sort_key
@@ -32,7 +33,7 @@ from labsupport.grading.results import Learner, Mark, Paper, Results
 from labsupport.grading.verdicts import Verdicts
 from labsupport.lessons.catalogue import is_stop
 from labsupport.node.verdict import Cause, Outcome
-from labsupport.questions.question import BY_HAND, is_written
+from labsupport.questions.question import BY_HAND
 
 NOTHING_SUBMITTED = "nothing was submitted"
 MAYBE_UNMATCHED = (
@@ -42,10 +43,6 @@ MAYBE_UNMATCHED = (
 LET_CANVAS_DEDUCT = "; to leave late penalties to Canvas, set lms_deducts = true in term.toml"
 NOT_IN_TABLE = "{table} has no mark for this learner; enter the mark, 0 or EX there"
 PASS_WORKSHEET = "; or grade the download again with its grading worksheet in --class, which has all the times"
-FORMER_RULES = (
-    "{learner}: another version for {name} might earn more, because it has an answer that you marked or one that has "
-    "no mark. The mark was already exported, and was kept. To compare the versions again, add --regrade."
-)
 SET_DUE = "; a time also needs the assignment's due date in term.toml"
 SET_ZONE = "; a local time, also one from the LMS, needs time_zone in term.toml"
 
@@ -73,31 +70,28 @@ class Folder:
     Attributes:
         in_place: The files that were submitted to this assignment in the LMS, and not to another one.
         doubts: Why a 0 for missing work would not be final.
-        seen, counted, is_reconfirmed: See `Work`.
+        seen, counted: See `Work`.
+        earned, standing: What each version's answers, and the whole work, earned in the previous results.
         is_kept: Whether the learner has left the class list, and keeps an earlier mark.
         was_final: Whether that earlier mark was exported or excused.
         extensions, unread_extension: The deadlines that the LMS states, and why one of them cannot be read.
         replaced: The IDs of the wrong files after which the learner has submitted readable work.
-        timeless: See `Row.work_without_time`.
         labels: The `Work.labels` of each lesson.
-        former_points: The mark that was exported for this very work before a mark belonged to an answer, or None. The
-            rules of that time still apply if the present ones would change or reopen it.
     """
 
     submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
     in_place: list[HandIn] = dataclasses.field(default_factory=list)
     doubts: list[str] = dataclasses.field(default_factory=list)
     seen: frozenset[str] | None = None
-    is_reconfirmed: bool = False
     counted: frozenset[str] = frozenset()
     is_kept: bool = False
     was_final: bool = False
     extensions: list[datetime.datetime] = dataclasses.field(default_factory=list)
     unread_extension: str = ""
     replaced: set[str] = dataclasses.field(default_factory=set)
-    timeless: frozenset[str] = frozenset()
     labels: Mapping[str, Sequence[str]] = dataclasses.field(default_factory=dict)
-    former_points: float | None = None
+    earned: Mapping[str, Mapping[str, float]] = dataclasses.field(default_factory=dict)
+    standing: Standing | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -144,11 +138,10 @@ class Gradebook:
 
     verdicts: Verdicts
     policy: Policy
-    changes: Adjustments
+    changes: Decisions
     now: datetime.datetime
     roster: Roster = NO_ROSTER
     tables: Mapping[str, MarkTable] = dataclasses.field(default_factory=dict)
-    _has_former_rules: bool = False
     _warnings: list[str] = dataclasses.field(default_factory=list)
     _counted: dict[tuple[str, str], tuple[Assignment, Notebook]] = dataclasses.field(default_factory=dict)
 
@@ -180,16 +173,21 @@ class Gradebook:
         ]
         if not provisional:
             return []
-        book = dataclasses.replace(self, _has_former_rules=folder.former_points is not None)
-        [paper] = book._papers(assignment, [one], folder, _of_lesson(folder, one))
-        is_decided = paper.change or self.changes.of(one.owner, assignment.name, work=_work(folder, folder.submissions))
+        work = _of_lesson(folder, one)._replace(version=one.hand_in.work, labels=folder.labels.get(one.lesson, ()))
+        judged = self._judged(assignment.parts[one.lesson], one)
+        answers = versions.compared([one], [judged], None)
+        scopes = (*self._own_scope(assignment, one.lesson), assignment.name, "")
+        if self.changes.of(one.owner, *scopes, work=_work(folder, folder.submissions)).settles:
+            return provisional
         return [
-            mark.exercise.id for mark in paper.marks if mark.exercise.id in provisional and (is_decided or mark.change)
+            exercise
+            for exercise in provisional
+            if self.changes.of_answer(one.owner, exercise, work._replace(versions=answers[exercise])).settles
         ]
 
     def results(self, filed: Filed, finds_similar: bool = True) -> Results:
         """Return the marks of all learners. The search for similar answers is slow, and affects no mark."""
-        self._warnings = [*filed.warnings, *self.changes.warnings, *totals.warnings(self.policy)]
+        self._warnings = [*filed.warnings, *self.changes.table.warnings, *totals.warnings(self.policy)]
         if outdated := self.verdicts.count_outdated(self.to_judge(filed, filed.owners)):
             self._warnings.append(
                 f"The course or your tests have changed since the grader judged {outdated} of the answers. "
@@ -200,7 +198,7 @@ class Gradebook:
         for assignment, folders in filed.folders:
             expected = filed.expected if assignment.name not in filed.without_zeros else ()
             if assignment.rules.marks:
-                own = self._table_papers(assignment, filed)
+                own = self._table_papers(assignment, filed, folders)
             else:
                 own = self._class_papers(assignment, folders, expected)
             if own:
@@ -244,7 +242,9 @@ class Gradebook:
             return any(scope in one.ids for one in assignments)
         return any(scope.partition(".")[0] in ("", one.name, *one.parts) for one in assignments)
 
-    def _table_papers(self, assignment: Assignment, filed: Filed) -> dict[Owner, Paper]:
+    def _table_papers(
+        self, assignment: Assignment, filed: Filed, folders: Mapping[Owner, Folder]
+    ) -> dict[Owner, Paper]:
         """Return the marks from an assignment's table. A line in changes.csv takes precedence."""
         table = self.tables[assignment.name]
         expected = set(filed.expected)
@@ -258,32 +258,37 @@ class Gradebook:
             change = self.changes.of(owner, assignment.name, "")
             change = dataclasses.replace(
                 change,
-                mark=row.mark if change.mark is None else change.mark,
-                excused=change.excused or (row.excused and change.mark is None),
+                mark=row.mark,
+                excused=change.excused or (row.excused and change.final is None),
                 comment="; ".join(filter(None, [row.comment, change.comment])),
                 lines=(*change.lines, *row.lines),
             )
             is_excused = change.excused or any(map(column.is_excused, owner.listed))
             missing = () if row or own.award or own.confirmed else (NOT_IN_TABLE.format(table=assignment.rules.marks),)
-            papers[owner] = Paper(assignment, (), change=change, excused=is_excused, reopened=missing)
-        return papers if any(paper.change.mark is not None for paper in papers.values()) else {}
+            paper = Paper(assignment, (), change=change, excused=is_excused, reopened=missing)
+            papers[owner] = (
+                self._with_questions(paper, owner, folders.get(owner, Folder())) if paper.has_work else paper
+            )
+        return papers if any(paper.has_work for paper in papers.values()) else {}
 
     def _class_papers(
         self, assignment: Assignment, folders: Mapping[Owner, Folder], expected: Collection[Owner]
     ) -> dict[Owner, Paper]:
         """Return the whole class's marks for one assignment."""
-        papers = {owner: self._submitted(assignment, owner, own) for owner, own in folders.items() if own.submissions}
+        papers = {owner: self._whole(assignment, owner, own) for owner, own in folders.items() if own.submissions}
         _report_waivers(assignment.name, papers, self._warnings)
         self._warnings += _other_tests(papers)
         kept = [owner for owner, own in folders.items() if own.is_kept]
         absent = [owner for owner in (*expected, *kept) if owner not in papers]
         if self._gives_zeros(assignment, papers, absent):
-            is_unsettled = any(file.is_unmatched for one in papers.values() if not one.change for file in one.files)
+            is_unsettled = any(
+                file.is_unmatched for one in papers.values() if not one.change.settles for file in one.files
+            )
             unsettled = [MAYBE_UNMATCHED.format(name=named(assignment.name))] if is_unsettled else []
             for owner in absent:
                 folder = folders.get(owner, Folder())
                 doubts = folder.doubts or ([] if folder.was_final else unsettled)
-                papers[owner] = self._whole(assignment, owner, dataclasses.replace(folder, doubts=doubts, seen=None))
+                papers[owner] = self._whole(assignment, owner, dataclasses.replace(folder, doubts=doubts))
         if undated := [owner.name for owner, paper in papers.items() if _is_undated(paper)]:
             self._warnings.append(Reason(Kind.UNDATED, name=assignment.name, learners=some(undated)))
         systems = {file.system for paper in papers.values() for file in paper.files}
@@ -327,20 +332,9 @@ class Gradebook:
         counts = collections.Counter(number for one in self.policy.assignments for number in one.parts)
         return {number for number, count in counts.items() if count > 1}
 
-    def _submitted(self, assignment: Assignment, owner: Owner, folder: Folder) -> Paper:
-        """Return the mark for one learner's submissions, which is the exported one if only the rules have changed."""
-        if folder.former_points is None or len(folder.submissions) == 1:
-            return self._whole(assignment, owner, folder)
-
-        def is_as_exported(has_former_rules: bool) -> bool:
-            trial = dataclasses.replace(self, _has_former_rules=has_former_rules, _warnings=[], _counted={})
-            paper = trial._whole(assignment, owner, folder)
-            return not paper.open and paper.exported_points == folder.former_points
-
-        if is_as_exported(has_former_rules=False) or not is_as_exported(has_former_rules=True):
-            return self._whole(assignment, owner, folder)
-        self._warnings.append(FORMER_RULES.format(learner=owner.name, name=named(assignment.name)))
-        return dataclasses.replace(self, _has_former_rules=True)._whole(assignment, owner, folder)
+    def _own_scope(self, assignment: Assignment, lesson: str) -> list[str]:
+        """Return a lesson's number if that names a mark, which it does only if the lesson has a single assignment."""
+        return [] if lesson in (assignment.name, *self._split_lessons) else [lesson]
 
     def _whole(self, assignment: Assignment, owner: Owner, folder: Folder) -> Paper:
         """Return one learner's mark for an assignment."""
@@ -351,36 +345,41 @@ class Gradebook:
             for lesson in assignment.parts
         ]
         paper = parts[0]
+        change = self.changes.of(owner, assignment.name, "", work=work)
         if len(parts) > 1:
             latest = max(parts, key=lambda part: (part.late_percent, part.late))
             marks = tuple(mark for part in parts for mark in part.marks)
-            change = self.changes.of(owner, assignment.name, "", work=work)
             paper = Paper(assignment, marks, latest.late, latest.late_percent, change, parts=tuple(parts))
             paper = dataclasses.replace(paper, submitted=latest.submitted, due=latest.due)
+        elif change.final is not None:
+            paper = dataclasses.replace(paper, change=dataclasses.replace(paper.change, final=change.final))
         files = [file for part in parts for file in part.files]
         # The exports need the IDs of the learner's own file in this assignment of the LMS, so that one comes first.
-        files.sort(key=lambda file: (file.is_shared, file not in folder.in_place))
-        reopened = [reason for part in parts for reason in part.reopened]
-        lapsed = [one for change in paper.changes for one in change.lapsed]
-        reopened += [
-            _why_lapsed(one, owner, assignment) for one in lapsed if one.change.award or _is_missed(one, paper)
-        ]
-        if awards := [one for one in lapsed if one.change.award]:
-            graded = [version for part in parts for version in (part, *part.others)]
-            awards = [
-                dataclasses.replace(one, is_harmless=resubmissions.is_harmless(one, paper, graded)) for one in awards
-            ]
+        # Canvas accepts feedback only for a file of the latest attempt.
+        files.sort(key=lambda file: (file.is_shared, file not in folder.in_place, -file.canvas_file_id))
+        is_replaced = change.final is not None and change.settles
+        questions = (
+            [] if is_replaced else [one for part in parts for one in resubmissions.about_answers(part, owner.name)]
+        )
         was_excused = any(isinstance(one, Carried) and one.is_excused for one in folder.submissions)
-        return records.replace(
+        paper = records.replace(
             paper,
             lesson=assignment,
             files=tuple(dict.fromkeys(files)),
             submissions=tuple(one.hand_in for one in submissions),
-            reopened=tuple(reopened),
-            lapsed=tuple(awards),
+            reopened=tuple(reason for part in parts for reason in part.reopened),
+            questions=tuple(questions),
             excused=paper.change.excused or not paper.of or (was_excused and not paper.change),
             is_stray=not assignment.is_assigned or bool(files and not folder.in_place),
         )
+        return self._with_questions(paper, owner, folder)
+
+    def _with_questions(self, paper: Paper, owner: Owner, folder: Folder) -> Paper:
+        """Add the questions about added points and a final mark, which wait until the work's own points are known."""
+        if not any(change.awards for change in paper.changes):
+            return paper
+        questions = tuple(resubmissions.about_total(paper, owner.name, self.changes, folder.standing))
+        return records.replace(paper, questions=questions) if questions and paper.is_final else paper
 
     def _part(
         self, assignment: Assignment, lesson: str, owner: Owner, folder: Folder, own: Sequence[Notebook | Refused]
@@ -390,7 +389,7 @@ class Gradebook:
         notebooks = [one for one in own if isinstance(one, Notebook)]
         unreadable = [one for one in own if isinstance(one, Refused)]
         if notebooks:
-            papers = resubmissions.weighed(self._papers(assignment, notebooks, folder, work))
+            papers = self._papers(assignment, notebooks, folder, work)
             paper = self._best(list(zip(notebooks, papers, strict=True)), unreadable, folder.replaced)
         else:
             # The instructor can still give points, so every exercise gets a mark.
@@ -399,7 +398,9 @@ class Gradebook:
             why = about(unsettled[0].name, unsettled[0].why) if unsettled else NOTHING_SUBMITTED
             outcome = Outcome.UNKNOWN if unsettled else Outcome.NOT_STARTED
             answers = [Assembled(exercise, missing=why, outcome=outcome) for exercise in assignment.ids]
-            empty = Notebook(files[0] if files else HandIn(owner), "", "", lesson, [], answers)
+            # A mark is for the latest of these files, so that it does not settle one which arrives after it.
+            hand_in = records.replace(files[0], work=files[-1].work) if files else HandIn(owner)
+            empty = Notebook(hand_in, "", "", lesson, [], answers)
             doubts = tuple(file.doubt for file in files if file.doubt)
             [paper] = self._papers(assignment, [empty], folder, work)
             paper = dataclasses.replace(paper, files=files, review=doubts)
@@ -461,21 +462,25 @@ class Gradebook:
         ]
         # No decision on the whole assignment settles these, just as none marks a written answer that counts.
         unread: dict[tuple[str, int], str] = {}
-        for _, other, mark in contenders if not self._has_former_rules else ():
+        for _, other, mark in contenders:
             is_same = any((one.exercise, one.answer) == (mark.exercise, mark.answer) for one in paper.marks)
             if mark.is_by_hand and not is_same:
-                reason = Reason(Kind.UNREAD_VERSION, version=other.label, exercise=mark.exercise.id)
+                points = {"points": paper.points, "best": resubmissions.at_best(other).points}
+                reason = Reason(Kind.UNREAD_VERSION, version=other.label, exercise=mark.exercise.id, **points)
                 unread.setdefault((mark.exercise.id, mark.answer), reason)
         paper = records.replace(
             paper,
             files=tuple(dict.fromkeys(files)),
             review=reasons,
-            reopened=(*(rivals[0].reopened if rivals else ()), *unread.values()),
+            reopened=(*(reason for one in rivals for reason in one.reopened), *unread.values()),
             is_settled=paper.is_settled and not others and not unreadable,
             others=tuple(other for _, other in others),
         )
-        if _beats_latest(paper) and not is_stop(best.lesson):
-            warnings.append(_several_notebooks([(best, paper), *others]))
+        if (latest := paper.outdone) and not is_stop(best.lesson) and not resubmissions.about_answers(paper, name):
+            warnings.append(
+                f"{name}: {paper.label} of lesson {best.lesson} counts with {paper.points:g} points, because "
+                f"the latest version, {latest.label}, earns {latest.points:g}"
+            )
         return paper
 
     def _papers(self, assignment: Assignment, notebooks: Sequence[Notebook], folder: Folder, work: Work) -> list[Paper]:
@@ -483,7 +488,7 @@ class Gradebook:
         lesson = notebooks[0].lesson
         judged = [self._judged(assignment.parts[lesson], one) for one in notebooks]
         answers = versions.compared(notebooks, judged, self.policy.zone_of_lms(assignment))
-        work = work._replace(labels=folder.labels.get(lesson, ()), has_former_rules=self._has_former_rules)
+        work = work._replace(labels=folder.labels.get(lesson, ()))
         pairs = zip(notebooks, judged, strict=True)
         return [self._paper(assignment, one, marks, answers, folder, work) for one, marks in pairs]
 
@@ -518,33 +523,44 @@ class Gradebook:
         """Return the result that one version earns. `answers` has the `Work.versions` of each exercise."""
         part = assignment.parts[one.lesson]
         work = work._replace(version=one.hand_in.work)
-        # A lesson's number names a mark only if the lesson belongs to a single assignment.
-        own_scope = [] if one.lesson in (assignment.name, *self._split_lessons) else [one.lesson]
-        overall = self.changes.of(one.owner, *own_scope, assignment.name, "", work=work)
+        own_scope = self._own_scope(assignment, one.lesson)
+        overall = self.changes.of(one.owner, *own_scope, assignment.name, "", work=work._replace(lesson=one.lesson))
+        # The versions are compared by the points that they earn. `_whole` puts a final mark in place of the result.
+        overall = overall if overall.final is None else dataclasses.replace(overall, final=None)
         is_one_of_several = len(assignment.parts) > 1
-        change = self.changes.of(one.owner, *own_scope, work=work) if is_one_of_several else overall
+        change = (
+            self.changes.of(one.owner, *own_scope, work=work._replace(lesson=one.lesson))
+            if is_one_of_several
+            else overall
+        )
         marks = []
         for answer, mark in judged:
             exercise = mark.exercise
             given = answers[exercise.id]
-            own = self.changes.of(
-                one.owner, exercise.id, work=work._replace(versions=given, is_written=is_written(exercise))
-            )
+            own_work = work._replace(versions=given)
+            own = self.changes.of_answer(one.owner, exercise.id, own_work)
             if len(given) > 1:
                 mark = dataclasses.replace(mark, answer=given[work.version].answer)
             if is_one_of_several and change.excused:
-                own = dataclasses.replace(own, excused=True)
+                own = dataclasses.replace(own, excused=True, settles=True)
             if own is not NO_CHANGE or answer.is_waived:
                 mark = dataclasses.replace(mark, change=own, is_waived=answer.is_waived and not own)
+            if own.lines:
+                proposal = resubmissions.proposal(
+                    mark, one.owner, own_work, self.changes, folder.earned.get(exercise.id, {})
+                )
+                mark = dataclasses.replace(mark, proposal=proposal)
             marks.append(mark)
         is_unread = bool(folder.unread_extension) and overall.due is None and overall.late is None
         if deadlines := list(filter(None, map(part.rules.deadline, [*overall.extensions, *folder.extensions]))):
             overall = dataclasses.replace(overall, due=max(deadlines))
-        lateness = _lateness(part, one.hand_in, overall, folder)
+        lateness = _lateness(part, one.hand_in, overall)
+        label = versions.label(work.labels, one.hand_in.work)
         reopened = []
-        if not overall.confirmed and any(map(_may_earn, marks)):
+        if not overall.confirmed and any(mark.awarded for mark in marks):
             if lateness.needs_time:
-                reopened.append(self._why_time_is_needed(assignment, one.hand_in, lateness))
+                shown = label if len(work.present) > 1 else ""
+                reopened.append(self._why_time_is_needed(assignment, one.hand_in, lateness, shown))
             elif is_unread and lateness.percent:
                 reopened.append(Reason(Kind.UNREAD_EXTENSION, why=folder.unread_extension, name=assignment.name))
         return Paper(
@@ -559,78 +575,38 @@ class Gradebook:
             submitted=overall.submitted or one.hand_in.time,
             due=part.rules.deadline(overall.due),
             version=one.hand_in.work,
-            label=versions.label(work.labels, one.hand_in.work),
+            label=label,
+            timing=overall.subject_of,
         )
 
-    def _why_time_is_needed(self, assignment: Assignment, file: HandIn, lateness: Lateness) -> str:
+    def _why_time_is_needed(self, assignment: Assignment, file: HandIn, lateness: Lateness, label: str) -> str:
+        """Return the question for a file's time. It has a `label` only if the lesson has several versions."""
         advice = SET_DUE if not assignment.rules.due else "" if self.policy.time_zone else SET_ZONE
+        why = file.unread_time or "the download does not show it"
+        source = f"Enter the time that your LMS shows, because {why}{advice}"
         if file.system is System.CANVAS and file.late:
+            source = f"Canvas says only that it was late. Enter the time that SpeedGrader shows{advice}"
             advice += LET_CANVAS_DEDUCT
         if file.system is System.MOODLE and not file.unread_time:
             advice += PASS_WORKSHEET
-        why = file.unread_time or "the download does not show it"
-        return Reason(Kind.NEEDS_TIME, name=assignment.name, why=why, percent=lateness.percent, advice=advice)
-
-
-def _beats_latest(paper: Paper) -> bool:
-    """Return whether it is decided that the latest version earns less than an earlier one."""
-    if not paper.others or paper.open or any(change.lapsed for change in paper.changes):
-        return False
-    latest = max((*paper.others, paper), key=lambda one: one.number)
-    return latest.points < paper.points
-
-
-def _several_notebooks(ranked: Sequence[tuple[Notebook, Paper]]) -> str:
-    """Return the warning that says which of these versions counts."""
-    (best, paper), *others = ranked
-    labels = [_version(one) for one, _ in ranked]
-    if len(set(labels)) < len(labels):
-        labels = [f"{_version(one)} (ID {one.hand_in.id})" for one, _ in ranked]
-    names = ", ".join(f"{label} with {other.points:g}" for label, (_, other) in zip(labels[1:], others, strict=True))
-    return (
-        f"{best.owner.name}: submitted several notebooks for lesson {best.lesson}, and the best one counts: "
-        f"{labels[0]} with {paper.points:g} points, not {names}"
-    )
-
-
-def _version(one: Notebook) -> str:
-    """Return a notebook's name with its time of submission, because a resubmission usually has the same name."""
-    return f"{one.name} of {one.hand_in.time:%Y-%m-%d %H:%M}" if one.hand_in.time else one.name
-
-
-def _may_earn(mark: Mark) -> bool:
-    """Return whether a mark has points to deduct from, or may have after `resubmissions.weighed`."""
-    return bool(mark.awarded or any(one.change.mark for one in mark.change.lapsed))
-
-
-def _is_missed(line: Lapsed, paper: Paper) -> bool:
-    """Return whether a confirmation or a comment would settle an open question if it had not lapsed."""
-    on_exercise = [mark for mark in paper.marks if mark.exercise.id == line.subject]
-    is_in_doubt = not on_exercise and any(part.review or part.reopened for part in paper.parts or [paper])
-    if not line.change.confirmed:  # Unlike a confirmation, a comment does not settle a missing time.
-        is_in_doubt = not on_exercise and any(part.review for part in paper.parts or [paper])
-    undecided = [mark for mark in on_exercise or paper.marks if mark.open and not (mark.change or mark.is_by_hand)]
-    return bool(paper.open) and (is_in_doubt or bool(undecided))
-
-
-def _why_lapsed(line: Lapsed, owner: Owner, assignment: Assignment) -> Reason:
-    kind = Kind.EARLIER_AWARD if line.change.award else Kind.EARLIER_DECISION
-    return Reason(
-        Kind.REMOVED_VERSION if line.is_orphaned else kind,
-        learner=line.learner,
-        scope=line.scope or "all lessons",
-        table=line.table,
-        award=line.change.award,
-        name=assignment.name,
-        selector=shlex.quote(f"{owner.name}:{assignment.name}"),
-    )
+        return Reason(
+            Kind.NEEDS_TIME,
+            name=assignment.name,
+            version=label or "this work",
+            in_line=label and f" in a line with {label} in the column version",
+            why=why,
+            source=source,
+            percent=lateness.percent,
+            advice=advice,
+        )
 
 
 def _surprises(paper: Paper) -> list[Reason]:
     """Return a warning wherever added points may have been meant as the mark itself."""
     effects = []
     if paper.points > paper.of and not paper.excused:
-        effects.append(f"added points make {paper.points:g} of {paper.of} for {paper.lesson.name}")
+        cause = "added points make" if paper.change.final is None else "the final mark is"
+        effects.append(f"{cause} {paper.points:g} of {paper.of} for {paper.lesson.name}")
     for part in paper.parts or (paper,):
         for mark in (mark for mark in part.marks if mark.change.points > 0):
             if part.late_percent:
@@ -658,7 +634,7 @@ def _work(folder: Folder, submissions: Sequence[Notebook | Refused]) -> Work:
     timed = {file.work for file in dated if file.time or not file.late}
     untimed = frozenset(file.work for file in readable) - timed
     present = frozenset(file.work for file in files)
-    return Work(present, folder.seen, "", groups, folder.is_reconfirmed, untimed, folder.counted)
+    return Work(present, folder.seen, folder.counted, untimed, groups)
 
 
 def _answers(part: Assignment, one: Notebook) -> list[tuple[Exercise, Assembled]]:
@@ -675,7 +651,7 @@ def _rank(version: tuple[Notebook, Paper]) -> tuple[object, ...]:
     return -paper.points, is_open, paper.late_percent, -awarded, paper.late, -one.begun, one.name, one.digest
 
 
-def _lateness(assignment: Assignment, file: HandIn, change: Adjustment, folder: Folder) -> Lateness:
+def _lateness(assignment: Assignment, file: HandIn, change: Adjustment) -> Lateness:
     rules = assignment.rules
     if change.late is False:
         return Lateness()
@@ -685,7 +661,7 @@ def _lateness(assignment: Assignment, file: HandIn, change: Adjustment, folder: 
         return dataclasses.replace(rules, grace=datetime.timedelta()).lateness(None, is_flagged=True)
     has_deadline = rules.deadline(change.due) or file.system is System.CANVAS
     # Moodle knows the time, so its absence does not mean that the work was punctual, as it does for a plain folder.
-    needs_worksheet = file.system is System.MOODLE and bool(file.source) and file.work not in folder.timeless
+    needs_worksheet = file.system is System.MOODLE and bool(file.source)
     if (file.needs_time or needs_worksheet) and not time and rules.has_penalty and has_deadline:
         return Lateness(needs_time=True)
     return found
@@ -723,7 +699,7 @@ def _other_tests(papers: Mapping[Owner, Paper]) -> list[str]:
     names = collections.defaultdict(list)
     for owner, paper in papers.items():
         for mark in paper.marks:
-            if mark.has_other_tests and mark.verdict.outcome is Outcome.FAIL and not (mark.change or paper.excused):
+            if mark.has_other_tests and mark.verdict.outcome is Outcome.FAIL and not (mark.is_decided or paper.excused):
                 names[mark.exercise.id].append(owner.name)
     return [
         f"Question {question} failed for these learners, whose notebooks have other tests than yours. They have an "

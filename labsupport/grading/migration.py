@@ -9,7 +9,8 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 5   The ledger has the learners' identities, and changes.csv can hold marks. Format 4 needs no conversion.
     format 6   A verdict can list its stages. One without them keeps the credit for its test cases.
     format 7   A line of changes.csv can name a version of the work. One that names none keeps its meaning.
-               The recorded class lists are in UTF-8; see `recoding`.
+    format 8   Each decision has one subject, and only an export remembers a mark as written; see `format_8`.
+               All tables are in Unicode; see `recoding`.
 
 A migration from a format before 4 first copies the old files to ``format-N/``. Every migration replaces the journal
 last, in one atomic step. If it is interrupted, the folder still has its old format, and the next run starts it again.
@@ -20,7 +21,6 @@ from __future__ import annotations
 import collections
 import contextlib
 import csv
-import dataclasses
 import io
 import json
 import shutil
@@ -31,10 +31,11 @@ from typing import Any
 from labsupport import formats
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import journal, ownership, recoding, records
-from labsupport.grading.intake import instructor
+from labsupport.grading import format_8, journal, ownership, recoding
+from labsupport.grading.intake import instructor, table_text
 from labsupport.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.publish import backups
 
 GITIGNORE = "# The marks, the submissions and the seed are private. To commit them anyway, delete the next line.\n*\n"
 OLD_FILES = (
@@ -108,43 +109,29 @@ def _format_of(folder: Path) -> int:
 
 def _migrate(folder: Path, found: int) -> None:
     if found >= 4:
-        if found < 7:
-            _to_format_7(folder)
+        recoding.store_tables_as_utf8(folder, found)
+        format_8.convert(folder)
+        _retire_tables(folder)
         path = folder / journal.FILE_NAME
         old, new = (json.dumps([journal.FORMAT, number]).encode() for number in (found, formats.RESULTS.current))
         write_atomically(path, path.read_bytes().replace(old, new, 1))
         return
     _back_up(folder, folder / f"format-{found}")
     _recover_changes(folder, found)
-    recoding.store_tables_as_utf8(folder)
+    recoding.store_tables_as_utf8(folder, found)
+    _retire_tables(folder)
     converted = {journal.FORMAT: found, journal.FIRST_FORMAT: found} | entries(folder / journal.FILE_NAME)
     converted[journal.FORMAT] = formats.RESULTS.current
     write_atomically(folder / journal.FILE_NAME, "".join(json.dumps(entry) + "\n" for entry in converted.items()))
 
 
-def _to_format_7(folder: Path) -> None:
-    """Convert a term's record of format 4, 5 or 6. After an interruption, each step runs again on its own result."""
-    recoding.store_tables_as_utf8(folder)
-    _free_bindings_of_comments(folder)
-
-
-@dataclasses.dataclass(frozen=True)
-class _Ledger:
-    """The part of the ledger that format 7 changes."""
-
-    decisions: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
-
-
-def _free_bindings_of_comments(folder: Path) -> None:
-    """Take the comments out of the keys of `Ledger.decisions`, so that correcting one keeps its line's binding."""
-    path = folder / "record" / "ledger.json"
-    if not path.exists():
-        return
-    decisions = {}
-    for key, work in records.read(_Ledger, path).decisions.items():
-        learner, scope, decision, *rest = json.loads(key)
-        decisions[json.dumps([learner, scope, decision[:1] if isinstance(decision, list) else decision, *rest])] = work
-    write_atomically(path, json.dumps(json.loads(path.read_bytes()) | {"decisions": decisions}))
+def _retire_tables(folder: Path) -> None:
+    """Move the tables that repeated the rows of others to backups/. No export keeps them up to date any more."""
+    paths = [*folder.glob("canvas.csv"), *folder.glob("canvas*.full.csv")]
+    if paths:
+        backups.back_up(paths, folder)
+    for path in paths:
+        path.unlink()
 
 
 def entries(path: Path) -> dict[str, Any]:
@@ -239,7 +226,7 @@ def _recover_changes(folder: Path, found: int) -> None:
             for mark in lesson["exercises"]:
                 if "adjustment" in mark or "comment" in mark:
                     writer.writerow([name, mark["id"], mark.get("adjustment", ""), "", mark.get("comment", "")])
-    write_atomically(folder / instructor.CHANGES, instructor.HEADER + text.getvalue())
+    write_atomically(folder / instructor.CHANGES, (instructor.HEADER + text.getvalue()).encode(table_text.FOR_EXCEL))
 
 
 def read_grades(folder: Path) -> dict[str, Any]:

@@ -7,15 +7,14 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from labsupport.grading import collect, grade, migration
+from labsupport.grading import collect, grade, migration, record_paths
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.gradebook import Filed
-from labsupport.grading.intake import instructor, table_text
+from labsupport.grading.intake import instructor
 from labsupport.grading.intake.names import printable
 from labsupport.grading.options import Options
 from labsupport.grading.policy.file import FILE_NAME, PolicyFile
 from labsupport.grading.policy.rules import Assignment, Policy
-from labsupport.grading.term import ledger
 from labsupport.grading.term.downloads import Downloads
 from labsupport.grading.term.record import Term
 from labsupport.lessons import catalogue
@@ -74,8 +73,8 @@ def _extensions(
         return  # It is not the policy of a results folder.
     out = term_file.parent
     table = out / policy.changes if policy.changes else None
-    changes = instructor.read_changes(out, table, policy, catalogue.assignable(), table_text.Spellings(out))
-    folders = {one.name: own for one, own in _filed(out).folders} if (out / ledger.FILE_NAME).is_file() else {}
+    changes = instructor.read_changes(out, table, policy, catalogue.assignable())
+    folders = {one.name: own for one, own in _filed(out).folders} if (out / record_paths.LEDGER).is_file() else {}
     for one in chosen:
         for name, extension in changes.extensions({"", one.name, *one.parts, *map(catalogue.name_of, one.parts)}):
             yield one, name, extension

@@ -25,6 +25,8 @@ class Options:
         submitter: If given, all files belong to this one learner.
         changes: A table to read instead of the results folder's changes.csv.
         regrade: Whether to judge answers again if their verdicts come from another version of the course.
+        repeat: Whether `roster` is newer than the last import, so that the rows which it lacks can be written again.
+        chosen: The rows that were chosen on the Export page, or None if the run does not come from there.
         broker, results, tls_ca: The servers for grading on other machines. See `remote.addresses`.
         needs_consent: Whether to stop before anything is stored if submitted code would run on this machine.
     """
@@ -51,6 +53,8 @@ class Options:
     extra: Path | None = None
     submitted: str = ""
     accept: Sequence[str] = ()
+    repeat: bool = False
+    chosen: Collection[str] | None = None
     reconfirm: Sequence[str] = ()
     remove: Sequence[str] = ()
     replace: bool = False

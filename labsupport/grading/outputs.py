@@ -11,12 +11,10 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from labsupport.files import write_atomically
-from labsupport.grading import ownership
+from labsupport.grading import ownership, record_paths
 from labsupport.grading.reports import exports, pages, tables
 from labsupport.grading.reports.upload import some
 from labsupport.publish import backups, versions
-
-FILE_NAME = "record/outputs.json"
 
 
 def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
@@ -24,18 +22,18 @@ def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
     changed = _changed(folder, _present(folder, assignments))
     warnings = [_back_up(folder, changed)] if changed else []
     # If this run is interrupted, the next one must not mistake its new pages for the instructor's.
-    write_atomically(folder / FILE_NAME, "", durable=False)
+    write_atomically(folder / record_paths.OUTPUTS, "", durable=False)
     return warnings
 
 
 def remember(folder: Path, assignments: Iterable[str]) -> None:
     """Record the outputs that a run has just written."""
-    write_atomically(folder / FILE_NAME, json.dumps(_present(folder, assignments)), durable=False)
+    write_atomically(folder / record_paths.OUTPUTS, json.dumps(_present(folder, assignments)), durable=False)
 
 
 def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
     try:
-        known = dict(json.loads((folder / FILE_NAME).read_bytes()))
+        known = dict(json.loads((folder / record_paths.OUTPUTS).read_bytes()))
     except (FileNotFoundError, ValueError, TypeError):
         # An earlier release or an interrupted run has left no record, so any of its tables may have been edited.
         has_outputs = (folder / tables.JSON_FILE).exists()
@@ -54,7 +52,7 @@ def _back_up(folder: Path, names: list[str]) -> str:
 
 def _present(folder: Path, assignments: Iterable[str]) -> dict[str, str]:
     """Return each file that a run can replace or delete, by relative path. Only a table has a digest."""
-    names = [name for name in ownership.TERM_OUTPUTS if not name.startswith("record/")]
+    names = [name for name in ownership.TERM_OUTPUTS if not name.startswith(f"{record_paths.RECORD}/")]
     for assignment in assignments:
         names += exports.names_for(assignment)
     paths = [folder / name for name in names]

@@ -12,20 +12,19 @@ import stat
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from labsupport.grading import journal
-from labsupport.grading.reports import exports, pages, register, stamps, tables
+from labsupport.grading import journal, record_paths
+from labsupport.grading.reports import canvas, pages, register, tables
 
-LEDGER = "record/ledger.json"
 TERM_OUTPUTS = (
     pages.FOLDER,
-    "record/downloads",
-    stamps.FILE_NAME,
+    record_paths.DOWNLOADS,
+    record_paths.STAMPS,
     "index.html",
     "grades.csv",
     tables.JSON_FILE,
     register.HISTORY,
     register.SUBMISSIONS,
-    *exports.TERM_FILES,
+    canvas.TOTALS,
 )
 
 
@@ -35,7 +34,7 @@ def claim_folder(folder: Path) -> None:
     Raises:
         LearnerError: The folder holds a file that grading would replace or delete.
     """
-    if (folder / journal.FILE_NAME).exists() or (folder / LEDGER).exists():
+    if (folder / journal.FILE_NAME).exists() or (folder / record_paths.LEDGER).exists():
         return
     for_gradescope = sorted(folder.glob(f"{tables.GRADESCOPE_FOLDER}/*.json"))
     names = [*TERM_OUTPUTS, *(str(path.relative_to(folder)) for path in for_gradescope)]

@@ -40,35 +40,33 @@ PHRASES = {
     "name_successor": Phrase(
         "state that in the column belongs_to of changes.csv", "open the earlier name's work, and name its author"
     ),
-    "state_time": Phrase(
-        "add a column submitted to changes.csv and state that time, or write no in the column late; "
-        "0 points would confirm a deduction of {percent:g}%",
-        "enter the time that your LMS shows",
+    "ask_time": Phrase(
+        "the late penalty for {name} depends on the time of submission, but {why}; add a column submitted to "
+        "changes.csv and state that time{in_line}, or write no in the column late; 0 points would confirm a deduction "
+        "of {percent:g}%{advice}",
+        "When was {version} submitted? {source}",
     ),
     "state_times": Phrase(
         "use --submitted, or the column submitted of changes.csv", "open the assignment under Learners"
     ),
-    "the_line": Phrase("the line for {learner} and {scope} in {table}", "your decision on {scope}"),
-    "settle_award": Phrase(
-        "delete the line, change its points, or keep it with --reconfirm {selector}", "keep it, change it, or drop it"
+    "settle_answer": Phrase(
+        "; to give it {given} too, pass --reconfirm {selector}, or else add a line with {version} in the column "
+        "version, and with its mark or 0 points",
+        "",
     ),
-    "apply_again": Phrase("to apply it again, pass --reconfirm {selector}", "decide again"),
+    "settle_award": Phrase("; delete or change that value in changes.csv, or keep it with --reconfirm {selector}", ""),
     "add_line": Phrase("add a line for", "enter a mark for"),
-    "mark_version": Phrase("; mark it in the review, or in a line with {version} in the column version", "", ""),
+    "mark_version": Phrase(", in the review or in a line with {version} in the column version", "", ""),
     "changes": Phrase("changes.csv", "a decision"),
-    "a_line": Phrase("a line of changes.csv", "a decision"),
-    "withdraw": Phrase("delete or change that line", "undo that"),
-    "settle_mark": Phrase(
-        "delete or change your mark in changes.csv, or keep it with --accept LEARNER",
-        "empty or change your mark, or select Accept to keep it",
-    ),
     "settle_loss": Phrase(
         "if a spreadsheet has saved over that, restore it in the review; if you changed it, pass --accept LEARNER",
-        "restore that, or select Accept if you changed it",
+        "restore that, or keep the table as it is",
+    ),
+    "export_them": Phrase(
+        "Export them in the review, or pass a newly downloaded {source} with --class.",
+        "To export them, start again with a newly downloaded {source}.",
     ),
     "in_changes": Phrase(" in changes.csv", ""),
-    "or_changes": Phrase(" or changes.csv", " or your decision"),
-    "how_to_keep": Phrase("; to keep it, add {points:g} points in changes.csv", ""),
     "in_column_due": Phrase(" in a column due of changes.csv", ""),
     "mark_column": Phrase("the column mark", "its own field"),
     "with_remove": Phrase(" with --remove", ""),
@@ -108,7 +106,9 @@ class Kind(enum.Enum):
         "confirm the mark for {name} to waive that, or {add_line} {exercises} to count it"
     )
     OTHER_VERSION = "{file}, another version, might earn more points: {reason}"
-    UNREAD_VERSION = "version {version} might earn more points, but its answer to {exercise} has no mark{mark_version}"
+    UNREAD_VERSION = (
+        "mark the answer to {exercise} in {version}{mark_version}. It could raise the total from {points:g} to {best:g}"
+    )
     TOO_MANY_VERSIONS = (
         "submitted {count} different notebooks for lesson {lesson}, and only {limit} are graded; "
         "discard those that should not count{with_remove}"
@@ -122,7 +122,7 @@ class Kind(enum.Enum):
     )
 
     # The late penalty is not known.
-    NEEDS_TIME = "the late penalty for {name} depends on the time of submission, but {why}; {state_time}{advice}"
+    NEEDS_TIME = "{ask_time}"
     UNREAD_EXTENSION = "{why}; state the learner's deadline for {name}{in_column_due}"
     UNDATED = (
         "The work of these learners for {name} has no time of submission, so it counts as on time: {learners}. "
@@ -135,28 +135,25 @@ class Kind(enum.Enum):
     )
 
     # A decision may not have the effect that the instructor meant.
-    EARLIER_AWARD = "{the_line} ({award}) was written before the latest submission for {name}; {settle_award}"
-    EARLIER_DECISION = "{the_line} was written before the latest submission for {name}; {apply_again}"
-    REMOVED_VERSION = "{the_line} ({award}) was written for a version that no longer counts; {settle_award}"
+    CREDIT = (
+        "you gave {given} for the answer to {exercise} in {source}. "
+        "The answer in {version} is different, and earns {earned}{settle_answer}"
+    )
+    DEDUCTION = (
+        "you lowered the answer to {exercise} in {source} from {then} to {given}. "
+        "The answer in {version} is different, and earns {earned}{settle_answer}"
+    )
+    REGRADED = "the answer to {exercise} earned {then} when you gave it {given}. It now earns {earned}{settle_award}"
+    STACKED = "you added {given} to {name} {then}. It now earns {earned:g}{settle_award}"
+    FINAL_MARK = "you set the final mark for {name} to {given} {then}. It now earns {earned:g}{settle_award}"
+    LOST = "{table} no longer has what you saved in the review ({what}); {settle_loss}"
     ADDED_POINTS = "{effect}; to set an exercise's mark instead, use {mark_column}"
     ABOVE_MAXIMUM = (
         "These marks for {name} were not exported to Moodle, which skips a mark above the maximum: {learners}. "
         "Reduce the added points{in_changes}."
     )
+    UNEXPORTED = "{marks} not been exported yet ({names}). {export_them}"
     SCALED_POINTS = "{changes} counts in the exercises' points, so {stated} is {scaled}"
-
-    # A mark has changed, or waits for consent.
-    DECISION_ADDED = "your decision{in_changes}"
-    DECISION_ENDED = "{a_line} no longer applies"
-    TABLE_CHANGED = "its line in {table}{or_changes} changed"
-    LOWERED = "the exported mark for {name} would drop from {before} to {after} ({cause})"
-    STACKED = (
-        "the answers for {name} earn more than when you added {points:g} points{in_changes}, which makes {score}; "
-        "{withdraw} if it is no longer needed"
-    )
-    OUTGROWN = "the answer to {scope} now earns {earned:g}, which is more than your mark of {mark:g}; {settle_mark}"
-    LOST = "{table} no longer has what you saved in the review ({what}); {settle_loss}"
-    KEEP_LMS_MARK = "{conflict}{how_to_keep}"
 
 
 class Reason(str):

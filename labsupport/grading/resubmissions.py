@@ -1,39 +1,91 @@
-"""Decide what the instructor's earlier marks and points mean for a learner's other versions of the work.
+"""Ask what new or better work means for the instructor's earlier decisions.
 
-Better work is never capped by an earlier decision. A mark that gave credit stays with the answer that it was given
-for, and the other answers earn their own points. Only a deduction limits them, and it reaches work that was submitted
-later only if the instructor says so. A written answer earns nothing by itself, so its mark is never a deduction.
+A decision stays in the total while the queue asks about it. There are two kinds of question:
 
-Each function takes one result per version of a lesson.
+- A mark for one answer would change the total if it were given to another. That is a credit which would raise the
+  total, or a deduction which would lower it. A written answer earns nothing by itself, so it needs its own mark.
+- Work has improved since the instructor marked it, added points to it, or set its final mark.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterator, Sequence
+import shlex
+from collections.abc import Callable, Iterator, Mapping
 
-from labsupport.grading.intake.instructor import Adjustment, Key, Lapsed
-from labsupport.grading.results import Mark, Paper
+from labsupport.grading import versions
+from labsupport.grading.bases import Standing
+from labsupport.grading.decisions import Decisions, Edit, Work
+from labsupport.grading.intake.instructor import with_version
+from labsupport.grading.intake.submissions import Owner
+from labsupport.grading.reasons import Kind, Reason
+from labsupport.grading.results import Choice, Mark, Paper, Proposal, Question
+from labsupport.questions.question import is_written
 
 
-def weighed(versions: Sequence[Paper]) -> Sequence[Paper]:
-    """Return the versions' results, in which each mark applies only where the rule above lets it."""
-    if not any(mark.change.lapsed for paper in versions for mark in paper.marks):
-        return versions
-    return _with_earlier_credit(versions)
+def proposal(
+    mark: Mark, owner: Owner, work: Work, decisions: Decisions, before: Mapping[str, float]
+) -> Proposal | None:
+    """Return the other mark that one of the instructor's decisions suggests for one version's answer, if any.
+
+    Args:
+        before: The points that each version's answer earned in the previous results.
+    """
+    credits = []
+    deductions = []
+    for key, given, answer in decisions.marks(owner, mark.exercise.id, work):
+        if answer and is_written(mark.exercise):  # Only a mark for missing work has no answer of its own.
+            continue
+        graded = sorted(answer & work.versions.keys())
+        now = max((work.versions[one].earned for one in graded), default=0)
+        previous = max((before[one] for one in answer if one in before), default=now)
+        then = decisions.standing(key, "mark", Standing((), previous, previous), Standing((), now, now)).judged
+        if key in mark.change.subject_of:
+            if given == mark.change.mark and max(given, then) < mark.earned:
+                return Proposal(Kind.REGRADED, key, given, then, points=mark.earned)
+            continue
+        earned = now if graded else then  # A version that no longer counts is not judged again.
+        label = next(filter(None, (versions.label(work.labels, one) for one in graded)), "")
+        # A credit does not become a deduction when a regrade raises its answer. A negative number is not known.
+        was_lowered = all(given < points for points in (then, earned) if points >= 0)
+        if given > max(earned, mark.earned):
+            credits.append(Proposal(Kind.CREDIT, key, given, earned, given, label))
+        elif given < mark.earned and was_lowered:
+            deductions.append(Proposal(Kind.DEDUCTION, key, given, earned, given, label))
+    is_decided = mark.change.mark is not None or mark.change.confirmed or mark.is_excused
+    if is_decided or mark.open:
+        return None
+    highest_credit = max(credits, key=lambda one: one.points, default=None)
+    return highest_credit or min(deductions, key=lambda one: one.points, default=None)
+
+
+def at_best(version: Paper) -> Paper:
+    """Return a version's result if every open question about its answers is decided in its favor."""
+
+    def most(mark: Mark) -> float:
+        if mark.is_undecided:
+            return mark.exercise.points
+        return max(mark.awarded, mark.proposal.points) if mark.proposal else mark.awarded
+
+    return _with_marks(version, most)
+
+
+def _at_worst(version: Paper) -> Paper:
+    return _with_marks(version, lambda mark: min(mark.awarded, mark.proposal.points) if mark.proposal else mark.awarded)
+
+
+def _with_marks(version: Paper, points_of: Callable[[Mark], float]) -> Paper:
+    changes = [dataclasses.replace(mark.change, mark=points_of(mark)) for mark in version.marks]
+    marks = tuple(dataclasses.replace(mark, change=change) for mark, change in zip(version.marks, changes, strict=True))
+    return dataclasses.replace(version, marks=marks)
 
 
 def contenders(counted: Paper, other: Paper) -> list[Mark]:
-    """Return the undecided answers of another version, if full marks for them would make it earn more points."""
-    undecided = [mark for mark in other.marks if mark.is_unmarked or (mark.open and not mark.change)]
+    """Return the undecided answers of another version, if full marks for them could make it earn more points."""
+    undecided = [mark for mark in other.marks if mark.is_undecided]
     if not undecided:
         return []
-
-    def at_best(_: Paper, mark: Mark) -> Adjustment:
-        is_open = any(mark is one for one in undecided)
-        return dataclasses.replace(mark.change, mark=mark.exercise.points, is_limit=False) if is_open else mark.change
-
-    best = _changed(other, at_best)
+    best = at_best(other)
     if best.points > counted.points:
         return undecided
     # Optional exercises add nothing to a lesson that has its maximum, but they can make up for another lesson.
@@ -43,72 +95,86 @@ def contenders(counted: Paper, other: Paper) -> list[Mark]:
     return [mark for mark in undecided if mark.is_unmarked] if has_optional and is_tie and awards_more else []
 
 
-def is_harmless(lapsed: Lapsed, counted: Paper, versions: Sequence[Paper]) -> bool:
-    """Return whether an award can be kept for the work that now counts, without a look at that work.
+def about_answers(counted: Paper, learner: str) -> list[Question]:
+    """Return a question for each proposal that could change the points of one lesson."""
+    everything = (counted, *counted.others)
+    if not any(mark.proposal for version in everything for mark in version.marks):
+        return []
+    could_fall = max(_at_worst(version).points for version in everything) < counted.points
+    found: dict[tuple[str, int], Question] = {}
+    for version in everything:
+        could_win = at_best(version).points > counted.points
+        for mark in version.marks:
+            if not mark.proposal or not (version.label or mark.proposal.kind is Kind.REGRADED):
+                continue
+            is_deduction = mark.proposal.kind is Kind.DEDUCTION
+            if (could_fall and version is counted) if is_deduction else could_win:
+                found.setdefault((mark.exercise.id, mark.answer), _about_answer(version, mark, mark.proposal, learner))
+    return list(found.values())
 
-    It must not lower a result, stack on a better one, or answer a question that the new work has raised.
-    """
-    on_exercise = [mark for mark in counted.marks if mark.exercise.id == lapsed.subject]
-    marks = on_exercise or counted.marks
-    reviews = [reason for part in counted.parts or [counted] for reason in part.review]
-    if lapsed.is_orphaned or any(mark.open for mark in marks) or (reviews and not on_exercise):
-        return False
-    if (given := lapsed.change.mark) is not None:
-        seen = [mark for paper in versions if paper.version in lapsed.versions for mark in paper.marks]
-        is_credit = all(mark.earned <= given for mark in (*marks, *seen) if mark.exercise.id == lapsed.subject)
-        return lapsed.has_answer and is_credit
-    earlier = [paper for paper in versions if paper.version in lapsed.work]
-    return lapsed.change.points > 0 and all(
-        _worth(mark.exercise.id, counted.parts or [counted]) <= _worth(mark.exercise.id, earlier) for mark in marks
+
+def _about_answer(version: Paper, mark: Mark, proposed: Proposal, learner: str) -> Question:
+    exercise = mark.exercise.id
+    given = f"{proposed.given:g}"
+    earned = f"{mark.earned:g}"
+    if proposed.kind is Kind.REGRADED:
+        keep = Choice(f"Keep {given}", Edit(proposed.key, {"mark": given}))
+        drop = Choice(f"Use {earned}", Edit(proposed.key, {"mark": ""}))
+    else:
+        key = (learner, with_version(exercise, version.label))
+        keep = Choice(f"Give it {given} too", Edit(key, {"mark": given, "points": ""}, (version.version,)))
+        drop = Choice(f"Leave it at {earned}", Edit(key, {"points": "0"}, (version.version,)))
+    reason = Reason(
+        proposed.kind,
+        exercise=exercise,
+        given=given,
+        then=f"{proposed.earned:g}" if proposed.earned >= 0 else "other points",
+        source=proposed.label or "earlier work",
+        version=version.label,
+        earned=earned,
+        selector=shlex.quote(f"{learner}:{version.lesson.name}"),
     )
+    return Question(reason, exercise, version.version, keep, drop)
 
 
-def _worth(exercise: str, papers: Sequence[Paper]) -> float:
-    """Return the fewest points that an exercise has earned in these results, after the late penalty."""
-    earned = [(mark.earned, paper) for paper in papers for mark in paper.marks if mark.exercise.id == exercise]
-    return min((points * (100 - paper.late_percent) / 100 for points, paper in earned), default=0)
+def about_total(paper: Paper, learner: str, decisions: Decisions, previous: Standing | None) -> Iterator[Question]:
+    """Yield a question for the final mark, or else for each line of added points, if the work has improved since.
+
+    Args:
+        previous: `Paper.standing` in the previous results.
+    """
+    now = paper.standing
+    for key in dict.fromkeys(key for change in paper.changes for key in change.awards):
+        line = decisions.table.lines[key]
+        values = {"name": paper.lesson.name, "selector": shlex.quote(f"{learner}:{paper.lesson.name}")}
+        if line.final is not None:
+            then = decisions.standing(key, "mark", previous, now)
+            computed = paper.without_final_mark().exported_points
+            if _has_improved(then, now) and computed > line.final:
+                final = f"{line.final:g}"
+                reason = Reason(Kind.FINAL_MARK, given=final, then=_then(then), earned=computed, **values)
+                keep = Choice(f"Keep {final}", Edit(key, {"mark": final}, seen=paper.work))
+                yield Question(
+                    reason, paper.lesson.name, "", keep, Choice(f"Use {computed:g}", Edit(key, {"mark": ""}))
+                )
+        if line.points:
+            then = decisions.standing(key, "points", previous, now, paper.lesson.name)
+            if _has_improved(then, now) and paper.change.final is None:
+                without = round(max(0, paper.points - line.points * paper.factor), 2)
+                added = f"{line.points:.6f}".rstrip("0").removesuffix(".")
+                given = "1 point" if added == "1" else f"{added} points"
+                reason = Reason(Kind.STACKED, given=given, then=_then(then), earned=now.points, **values)
+                keep = Choice(
+                    f"Keep them: {paper.points:g} of {paper.of}", Edit(key, {"points": added}, seen=paper.work)
+                )
+                where = "" if key[1] else " from all assignments"
+                drop = Choice(f"Remove them{where}: {without:g} of {paper.of}", Edit(key, {"points": ""}))
+                yield Question(reason, paper.lesson.name, "", keep, drop)
 
 
-def _with_earlier_credit(versions: Sequence[Paper]) -> Sequence[Paper]:
-    """Let a credit outlast a resubmission, unless the instructor might win the learner more by marking the new work."""
-    credits = {lapsed.key for _, _, lapsed in _lapsed_marks(versions)}
-    for paper, mark, lapsed in _lapsed_marks(versions):
-        is_deduction = paper.version in lapsed.versions and mark.earned > (lapsed.change.mark or 0)
-        is_only_unreadable = all(other.version in lapsed.work for other in versions)
-        has_lapsed_points = any(one.change.points for one in mark.change.lapsed)
-        if is_deduction or is_only_unreadable or lapsed.is_orphaned or has_lapsed_points:
-            credits.discard(lapsed.key)
-
-    def in_question(paper: Paper, mark: Mark) -> set[Key]:
-        """Return the credits that a new answer might deserve too."""
-        unseen = [one for one in mark.change.lapsed if one.key in credits and paper.version not in one.work]
-        return {one.key for one in unseen if mark.open or mark.earned < (one.change.mark or 0)}
-
-    def restored(paper: Paper, mark: Mark) -> Adjustment:
-        change = dataclasses.replace(
-            mark.change, lapsed=tuple(one for one in mark.change.lapsed if one.key not in credits)
-        )
-        for one in mark.change.lapsed:
-            if one.key in credits and paper.version in one.versions:
-                lines = (*change.lines, *one.change.lines)
-                return dataclasses.replace(change, mark=one.change.mark, is_limit=False, lines=lines)
-        return change
-
-    def at_best(paper: Paper, mark: Mark) -> Adjustment:
-        return Adjustment(mark=mark.exercise.points) if in_question(paper, mark) else restored(paper, mark)
-
-    points = max(_changed(paper, restored).points for paper in versions)
-    rivals = [paper for paper in versions if _changed(paper, at_best).points > points]
-    credits -= {key for paper in rivals for mark in paper.marks for key in in_question(paper, mark)}
-    return [_changed(paper, restored) for paper in versions]
+def _has_improved(then: Standing, now: Standing) -> bool:
+    return then.points is None or (now.points or 0) > then.points
 
 
-def _lapsed_marks(versions: Sequence[Paper]) -> Iterator[tuple[Paper, Mark, Lapsed]]:
-    for paper in versions:
-        for mark in paper.marks:
-            yield from ((paper, mark, lapsed) for lapsed in mark.change.lapsed if lapsed.change.mark is not None)
-
-
-def _changed(paper: Paper, change_of: Callable[[Paper, Mark], Adjustment]) -> Paper:
-    marks = tuple(dataclasses.replace(mark, change=change_of(paper, mark)) for mark in paper.marks)
-    return dataclasses.replace(paper, marks=marks)
+def _then(standing: Standing) -> str:
+    return "before the work last changed" if standing.points is None else f"when the work earned {standing.points:g}"

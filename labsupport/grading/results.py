@@ -15,11 +15,13 @@ from labsupport import formats
 from labsupport.checks.exercise import Exercise, Lesson, total_points
 from labsupport.grading.assembly.similarity import Group
 from labsupport.grading.assembly.written import WrittenAnswer
-from labsupport.grading.intake.instructor import Adjustment, Lapsed
+from labsupport.grading.bases import Standing
+from labsupport.grading.decisions import Edit
+from labsupport.grading.intake.instructor import Adjustment, Key
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reasons import Kind, about, joined, kind_of
+from labsupport.grading.reasons import Kind, Reason, about
 from labsupport.lessons.catalogue import STOP_OF_TASK
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.questions.question import BY_HAND
@@ -29,28 +31,44 @@ MAX_FILE_NAME_BYTES = 230
 NO_MARK = "no mark"
 
 
-class HoldReason(enum.Enum):
-    """Why a mark needs the instructor's consent before it is exported."""
-
-    LOWERED = "it is lower than its last export"
-    STACKED = "added points would stack on a better verdict"
-    OUTGROWN = "an answer now earns more than the instructor's mark"
-    OVERWRITES = "it would replace a mark that was entered in the LMS"
-    DEADLINE = "the LMS has another deadline"
-    LOST = "a value that the review wrote has vanished from changes.csv"
-
-
-class Hold(NamedTuple):
-    """One reason why a mark waits, its explanation with the values, and any LMS mark that it would replace.
+class Proposal(NamedTuple):
+    """Other points for an answer, which one of the instructor's marks suggests.
 
     Attributes:
-        lms_points: The learner's points that would be exported as that mark, if it is a number.
+        key, given: The line with that mark, and its value.
+        earned: What the marked answer earns, or after a regrade what it earned before. It is negative if not known.
+        points: What this answer would get.
+        label: The version that has the marked answer, unless that no longer counts.
     """
 
-    reason: HoldReason
-    message: str
-    lms_mark: str = ""
-    lms_points: float | None = None
+    kind: Kind
+    key: Key
+    given: float
+    earned: float
+    points: float
+    label: str = ""
+
+
+class Choice(NamedTuple):
+    """One answer to a `Question`: the text on its button, and the decision that it stores."""
+
+    label: str
+    edit: Edit
+
+
+class Question(NamedTuple):
+    """Asks whether an earlier decision holds for the present work. See `grading.resubmissions`.
+
+    Attributes:
+        scope: The exercise or the assignment.
+        version: The work that has the answer in question, or an empty string.
+    """
+
+    reason: Reason
+    scope: str
+    version: str
+    keep: Choice
+    drop: Choice
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,6 +87,7 @@ class Mark:
         answer: It is equal for those of one learner's versions that have the same answer to the exercise.
         written: The answer to a written question, even a blank one. Its `digest` says whether two are the same.
         hidden_failure: The failed hidden test with its values, but only if term.toml lets learners see it.
+        proposal: See `resubmissions.proposal`.
     """
 
     exercise: Exercise
@@ -84,6 +103,7 @@ class Mark:
     answer: int = dataclasses.field(default=0, compare=False)
     written: WrittenAnswer | None = None
     hidden_failure: Verdict | None = None
+    proposal: Proposal | None = None
 
     @property
     def is_by_hand(self) -> bool:
@@ -93,17 +113,17 @@ class Mark:
     @property
     def is_unmarked(self) -> bool:
         """Whether this is a written answer that still needs its mark."""
-        return self.is_by_hand and not (self.change.award or self.is_excused)
-
-    @property
-    def is_unread(self) -> bool:
-        """Whether this written answer has no mark of its own, even if it is final by `Folder.former_points`."""
-        return self.is_unmarked or (self.is_by_hand and self.change.is_limit)
+        return self.is_by_hand and not (self.is_decided or self.is_excused)
 
     @property
     def is_decided(self) -> bool:
-        """Whether the instructor has decided on this answer. A comment alone does not mark a written one."""
-        return bool(self.change) and not self.is_unmarked
+        """Whether the instructor has decided on this answer. A confirmation does not mark a written one."""
+        return self.change.settles and (not self.is_by_hand or bool(self.change.award or self.change.excused))
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether this answer's points depend on a decision that the instructor has yet to make."""
+        return self.is_unmarked or (bool(self.open) and not self.change.settles)
 
     @property
     def is_excused(self) -> bool:
@@ -123,9 +143,7 @@ class Mark:
     @property
     def awarded(self) -> float:
         """The points that the late penalty applies to: the instructor's mark, or else the earned points."""
-        if self.change.mark is None:
-            return self.earned
-        return _plain(min(self.earned, self.change.mark) if self.change.is_limit else self.change.mark)
+        return self.earned if self.change.mark is None else _plain(self.change.mark)
 
     @functools.cached_property
     def points(self) -> float:
@@ -165,11 +183,12 @@ class Paper:
         submissions: One entry for each notebook or unreadable file that was considered.
         parts: The result for each lesson, if the assignment has several. Each has its own file and lateness.
         reopened: Reasons for a review that a line with points does not settle.
-        lapsed: The marks and points among those reasons, which were given for other work.
-        holds: Why the mark waits for the instructor's consent. See `term.ledger`.
+        questions: What the queue asks about earlier decisions.
+        holds: Reasons that not even a final mark settles, such as a decision that has vanished from changes.csv.
         is_settled: Whether it is final without a change, because an earlier release had already exported it.
         submitted, due: The time of the submission that counts, and the learner's deadline.
         version: The `HandIn.work` of the submission that counts.
+        timing: The keys of the lines that state the time or the lateness of that version.
         label: The name of that version in changes.csv, such as "v2".
         others: The results of the versions that do not count.
     """
@@ -186,19 +205,15 @@ class Paper:
     submissions: tuple[HandIn, ...] = ()
     parts: tuple[Paper, ...] = ()
     reopened: tuple[str, ...] = ()
-    holds: tuple[Hold, ...] = ()
+    holds: tuple[str, ...] = ()
     is_settled: bool = False
     submitted: datetime.datetime | None = None
     due: datetime.datetime | None = None
     version: str = ""
-    lapsed: tuple[Lapsed, ...] = ()
+    questions: tuple[Question, ...] = ()
     others: tuple[Paper, ...] = ()
     label: str = ""
-
-    @property
-    def needs_time(self) -> bool:
-        """Whether its penalty depends on a time of submission that is not known."""
-        return any(kind_of(reason) is Kind.NEEDS_TIME for reason in self.open)
+    timing: tuple[Key, ...] = ()
 
     @property
     def number(self) -> int:
@@ -206,19 +221,19 @@ class Paper:
         return int(self.label.removeprefix("v") or 0)
 
     @property
+    def outdone(self) -> Paper | None:
+        """The latest version of this lesson, if it is decided that an earlier one earns more points."""
+        latest = max((self, *self.others), key=lambda one: one.number)
+        return (
+            latest
+            if latest.points < self.without_final_mark().points and latest is not self and not self.open
+            else None
+        )
+
+    @property
     def has_work(self) -> bool:
         """Whether the learner has submitted a file, or has a mark from a table."""
-        return bool(self.files) or self.change.mark is not None
-
-    @property
-    def held(self) -> str:
-        """The reasons why the mark waits, in words, or an empty string."""
-        return joined(hold.message for hold in self.holds)
-
-    @property
-    def lms_conflict(self) -> str:
-        """The mark in the LMS that this waiting mark would replace, or an empty string."""
-        return "".join(hold.lms_mark for hold in self.holds)
+        return bool(self.files) or self.change.mark is not None or self.change.final is not None
 
     @property
     def changes(self) -> list[Adjustment]:
@@ -230,12 +245,16 @@ class Paper:
         """The reasons why this lesson's mark is undecided. An undecided mark is not exported."""
         if self.change.excused or (self.excused and not self.files):
             return []
-        reasons = [self.held, *self.reopened]
-        # A decision on the whole assignment, such as a bonus, must not turn an unread answer into a 0.
-        reasons += [one.open for one in self.unmarked]
-        if not self.change and not self.is_settled:
+        reasons = [*self.holds, *(question.reason for question in self.questions)]
+        if self.change.final is None or not self.change.settles:
+            # A decision on the whole assignment, such as a bonus, must not turn an unread answer into a 0.
+            reasons += [*self.reopened, *(one.open for one in self.unmarked)]
+        if not self.change.settles and not self.is_settled:
             of_parts = [reason for part in self.parts for reason in part.open]
-            reasons += [*self.review, *(of_parts if self.parts else (one.open for one in self.marks if not one.change))]
+            reasons += [
+                *self.review,
+                *(of_parts if self.parts else (one.open for one in self.marks if one.is_undecided)),
+            ]
         return list(dict.fromkeys(filter(None, reasons)))
 
     @property
@@ -252,7 +271,9 @@ class Paper:
         """Return whether an exercise's mark needs the instructor's decision."""
         if self.parts and mark.exercise.id in STOP_OF_TASK and not (self.review or self.reopened):
             return bool(self.open) and any(part.is_undecided(mark) for part in self.parts if mark in part.marks)
-        return bool(self.open) and bool(self.review or self.reopened or self.parts or (mark.open and not mark.change))
+        return bool(self.open) and bool(
+            self.review or self.reopened or self.questions or self.parts or mark.is_undecided
+        )
 
     @functools.cached_property
     def adjustment(self) -> float:
@@ -263,7 +284,20 @@ class Paper:
     @functools.cached_property
     def points(self) -> float:
         """The mark, out of `of`."""
+        if self.change.final is not None:
+            return _plain(self.change.final * self.of / self.lesson.points)
         return _plain(self._unscaled * self.factor)
+
+    @property
+    def standing(self) -> Standing:
+        """What the work earns, without added points or a final mark."""
+        parts = self.parts or (self,)
+        judged = sum(mark.earned * (100 - part.late_percent) / 100 for part in parts for mark in part.marks)
+        return Standing(self.work, _plain(judged + (self.change.mark or 0)), _plain(self._awarded * self.factor))
+
+    def without_final_mark(self) -> Paper:
+        """Return the result as it is computed."""
+        return dataclasses.replace(self, change=dataclasses.replace(self.change, final=None))
 
     @property
     def unscaled_points(self) -> float:
@@ -277,6 +311,10 @@ class Paper:
 
     @property
     def _unscaled(self) -> float:
+        return max(0.0, self._awarded + self.adjustment)
+
+    @property
+    def _awarded(self) -> float:
         # Optional exercises make up for other exercises, but neither exceed the maximum nor offset a late penalty.
         # The most punctual lessons fill the maximum first, so that extra late work cannot lower the mark.
         room: float = self.unscaled_of
@@ -285,7 +323,7 @@ class Paper:
             own = min(room, sum(mark.awarded for mark in part.marks if not mark.is_excused))
             room -= own
             kept += own - own * part.late_percent / 100
-        return max(0.0, kept + self.adjustment)
+        return kept
 
     @property
     def waived(self) -> list[str]:
@@ -323,13 +361,9 @@ class Paper:
 
         The scaling is needed because an LMS has one maximum for all learners.
         """
+        if self.change.final is not None:
+            return _plain(self.change.final)
         return _plain(self.points * self.lesson.points / self.of) if self.of else self.points
-
-    def points_to_add(self, difference: float) -> float:
-        """Return the value in the column points of changes.csv that raises `points` by `difference`."""
-        if self.factor == 1:
-            return round(difference, 2)
-        return round((self.points + difference) / self.factor - self._unscaled, 6)
 
     def without_waivers(self) -> Paper:
         """Return this lesson result with every exercise counting, even one that the notebook lacked."""
@@ -354,7 +388,8 @@ class Paper:
 def _given(change: Adjustment) -> dict[str, Any]:
     fields = {"adjustment": change.points, "comment": change.comment}
     stated = {name: value for name, value in fields.items() if value}
-    return stated if change.mark is None else stated | {"mark": change.mark}
+    mark = change.mark if change.final is None else change.final
+    return stated if mark is None else stated | {"mark": mark}
 
 
 def _plain(points: float) -> float:
@@ -446,15 +481,74 @@ class Learner:
 
 
 class Export(NamedTuple):
-    """A file that was written for upload to an LMS: its name, and a description for the instructor.
+    """A file for an LMS: its name, and what the instructor does with it.
 
     Attributes:
-        reminder: Names the marks in it that the latest class list shows to be missing from the LMS.
+        is_new: Whether it has rows that this run has written.
     """
 
     name: str
     description: str
-    reminder: str = ""
+    is_new: bool = False
+
+
+class Status(enum.Enum):
+    """How a mark compares with the one in the LMS. See `term.deliveries`."""
+
+    SAME = enum.auto()
+    NEW = enum.auto()
+    WRITTEN_BEFORE = enum.auto()
+    LOWER = enum.auto()
+    TYPED = enum.auto()
+
+
+@dataclasses.dataclass
+class Difference:
+    """One row of an LMS's gradebook beside the mark for it. `term.deliveries` fills in the last four fields.
+
+    Attributes:
+        learner, person: The name in the results, and the one in the LMS. They differ for the members of a group.
+        points: The mark, in the assignment's points.
+        factor: What one of those points is worth in the LMS.
+        shown: The LMS's cell, or an empty string if it has no mark.
+        cells: The row that an export would write.
+        paper: The result, or None for a term total.
+        is_listed: Whether the gradebook has this row.
+        needs_comment: Whether the comment beside the mark in Moodle is missing or out of date.
+        explained: The earlier mark that this comment explains.
+        is_typed: Whether a person has entered `shown`. A late attempt can also give a row the status `TYPED`.
+    """
+
+    learner: str
+    person: str
+    assignment: str
+    points: float
+    factor: float
+    shown: str
+    cells: list[str]
+    paper: Paper | None = None
+    is_listed: bool = True
+    needs_comment: bool = False
+    explained: float | None = None
+    status: Status = Status.SAME
+    why: str = ""
+    is_typed: bool = False
+    is_written: bool = False
+
+    @property
+    def key(self) -> str:
+        """Identifies the row in a form and in the ledger."""
+        return f"{self.assignment}: {self.person} ({self.cells[0]}, {self.cells[1]})"
+
+    @property
+    def new(self) -> float:
+        """The mark in the LMS's points."""
+        return _plain(self.points * self.factor)
+
+    @property
+    def is_unchosen(self) -> bool:
+        """Whether the row is left out because it needs the instructor's choice."""
+        return self.status in (Status.LOWER, Status.TYPED) and not self.is_written
 
 
 @dataclasses.dataclass(frozen=True)
@@ -469,7 +563,11 @@ class Results:
         weaknesses: The protections that the machine could not enforce.
         similar: The clusters of similar answers. Only the instructor sees them.
         unresolved: Problems that need the instructor and do not belong to one learner's mark.
-        exports: The files that were written for an LMS.
+        exports: The files that remain to be imported into an LMS.
+        system: See `exporting.system_of`.
+        differences: The decided marks in the gradebook that was given for this run.
+        fallen: See `exporting.fallen`. Only an export from the review has them.
+        reminders: What the instructor must still do to bring every decided mark into the LMS.
         changes_file: The table that ``--changes`` has named, or an empty string.
         changes: The marks that have changed since the last complete run.
         known_warnings: The warnings that the last complete run has already shown.
@@ -484,6 +582,10 @@ class Results:
     similar: tuple[Group, ...] = ()
     unresolved: tuple[str, ...] = ()
     exports: tuple[Export, ...] = ()
+    system: str = ""
+    differences: tuple[Difference, ...] = ()
+    reminders: tuple[str, ...] = ()
+    fallen: tuple[Change, ...] = ()
     changes_file: str = ""
     changes: tuple[Change, ...] = ()
     known_warnings: tuple[str, ...] = ()
@@ -519,11 +621,21 @@ class Results:
     @property
     def needs_review(self) -> bool:
         """Whether the instructor must look at something before the marks are complete."""
-        return bool(self.open or self.unresolved)
+        return bool(self.open or self.unresolved or self.unchosen)
+
+    @property
+    def unchosen(self) -> list[Difference]:
+        """The marks that were not exported, because they would lower or replace one in the LMS."""
+        return [one for one in self.differences if one.is_unchosen and one.paper]
 
     def papers(self, lesson: Lesson) -> list[tuple[Learner, Paper]]:
         """Return each learner who has a result for `lesson`, paired with that result."""
         return [(learner, paper) for learner in self.learners if (paper := learner.paper(lesson.number))]
+
+    @property
+    def all_papers(self) -> list[tuple[Learner, Paper]]:
+        """Each result for an assignment, paired with its learner."""
+        return [(learner, paper) for learner in self.learners for paper in learner.papers]
 
     @property
     def marks(self) -> list[Mark]:

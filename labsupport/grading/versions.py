@@ -12,7 +12,7 @@ from collections.abc import Hashable, Sequence
 from labsupport.grading.assembly import written
 from labsupport.grading.assembly.assemble import Assembled
 from labsupport.grading.collect import Notebook
-from labsupport.grading.intake.instructor import ANOTHER_VERSION, Version
+from labsupport.grading.decisions import ANOTHER_VERSION, Version
 from labsupport.grading.results import Mark
 from labsupport.node.verdict import Outcome
 

@@ -57,7 +57,7 @@ def measure(out: pathlib.Path, size: int) -> Iterator[dict]:
         marks = []
         _, page = request(url + "mark?learner=learner0&assignment=10")
         for _ in range(20):
-            page, cost = step("mark", fields(page) | {"mark-10.1": "1", "late": "no"})
+            page, cost = step("mark", fields(page) | {"mark-10.1 v1": "1", "late": "no"})
             marks.append(cost)
         yield from _summary("save a mark and show the next", marks)
         pages = [request(url + f"exercise?assignment=08&exercise=08.{number}")[1] for number in range(1, 5)]

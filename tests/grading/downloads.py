@@ -24,7 +24,6 @@ from labsupport import cli
 from labsupport.grading import grade, records
 from labsupport.grading.execution.orders import Code, Judgment, Order, Reply
 from labsupport.grading.intake import reader
-from labsupport.grading.reports.imports import Ask
 from labsupport.grading.results import Results
 from labsupport.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
@@ -152,12 +151,10 @@ def run(
     changes: str = "",
     place: str | None = "",
     modules: tuple[str, ...] = MODULES,
-    imported: bool | Ask | None = False,
 ) -> Run:
     """Write the files into a folder of submissions, and grade that folder or the `place` inside it.
 
-    With None as `place`, the command names no submissions. `imported` answers whether the last tables were imported
-    into Canvas, and None stands for a run without a terminal.
+    With None as `place`, the command names no submissions.
     """
     for name, data in files.items():
         (folder / "in" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -174,13 +171,7 @@ def run(
     arguments.modules = modules
     printed = io.StringIO()
 
-    def answer(written: Mapping[str, str]) -> Mapping[str, bool]:
-        if imported is None:
-            return {}
-        return dict.fromkeys(written, imported) if isinstance(imported, bool) else imported(written)
-
     with (
-        mock.patch.object(grade, "_ask_about_imports", answer),
         mock.patch.object(grade, "Pool", InProcessPool),
         mock.patch.object(grade, "_show", wraps=grade._show) as show,
         mock.patch.object(reader, "PRISTINE", _lessons(modules)),

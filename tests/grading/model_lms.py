@@ -23,7 +23,7 @@ def _as_csv(rows):
 
 
 def _records(path):
-    return list(csv.DictReader(io.StringIO(path.read_text("utf-8")))) if path.exists() else []
+    return list(csv.DictReader(io.StringIO(path.read_text("utf-8-sig")))) if path.exists() else []
 
 
 def displayed(markup):
@@ -39,7 +39,10 @@ class Grade:
 
 
 class Moodle:
-    """Skips a row whose grade has changed over a minute after the row's time. Otherwise it replaces both fields."""
+    """Skips a row whose grade has changed over a minute after the row's time. Otherwise it replaces both fields.
+
+    Like Moodle 5.3, it saves the comment of a row whose grade is 0, but not that grade.
+    """
 
     def __init__(self, names, maximum=5):
         self.grades = {name: Grade() for name in names}
@@ -58,7 +61,9 @@ class Moodle:
         return f"{name}_{self.numbers[name]}_assignsubmission_file/work.ipynb"
 
     def mark(self, name):
-        return self.grades[name].mark
+        """Return the mark as Moodle displays it."""
+        mark = self.grades[name].mark
+        return None if mark is None else round(mark, 2)
 
     def edit(self, name, **fields):
         self.grades[name] = dataclasses.replace(self.grades[name], modified=self._later(), **fields)
@@ -86,7 +91,7 @@ class Moodle:
                 stamp = 0
             if grade.modified and grade.modified.timestamp() > stamp + 60:
                 continue
-            new = {"mark": float(row["Grade"]), "comment": row.get("Feedback comments", grade.comment)}
+            new = {"mark": float(row["Grade"]) or grade.mark, "comment": row.get("Feedback comments", grade.comment)}
             if (new["mark"], new["comment"]) != (grade.mark, grade.comment):
                 self.edit(name, **new)
 

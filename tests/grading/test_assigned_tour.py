@@ -8,11 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from labsupport.grading.reports import comments
 from labsupport.lessons import catalogue
 from tests import given
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNTOUCHED, notebook, zipped
-from tests.grading.review.serving import Review, fields
+from tests.grading.review.serving import Review
 from tests.grading.test_ungraded import FILES, without_ids
 from tests.releases.stored import tour_of
 
@@ -56,7 +57,7 @@ def test_a_new_folder_that_receives_only_the_tour_gives_a_point_for_each_solved_
     work = {"ada": "+++++++", "bo": "+", "cy": "-" + "".join(rng.choices("+-. ", k=5)) + "."}
     run = grade({path: data for name in work for path, data in LAYOUTS[layout](name, work[name]).items()})
     assert run.points == {name: states.count("+") for name, states in work.items()}, run.printed
-    assert run.status == (layout == "Moodle")  # The command asks for the worksheet.
+    assert run.status == 0 and ("grading worksheet" in run.printed) == (layout == "Moodle")
     assert run.column("T.1") == {"ada": "1", "bo": "1", "cy": "0"}
     assert [(one.name, one.points) for one in run.results.lessons] == [("tour", 7)]
     assert grade().points == run.points
@@ -107,9 +108,8 @@ def test_a_decision_in_the_review_reaches_the_export(grade, small_course):
     run = grade({"ada_97_9001_tour_submission.zip": zipped(tour("+-....."))}, listed=listed)
     review = Review(run.out, MODULES)
     assert "SayHello" in review.page("exercise", assignment="tour", exercise="T.2")
-    review.decide("ada", {"mark-T.2": "0.5"}, "tour")
-    review.post("export")
-    review.post("export", fields(review.page("export", ask="tour")) | {"imported-tour": "no"})
+    review.decide("ada", {"mark-T.2 v1": "0.5"}, "tour")
+    review.export(listed)
     assert run.canvas("canvas_tour.csv") == {"97": "1.50", "98": "0.00"}
     assert grade().points == {"ada": 1.5, "bo": 0}
 
@@ -134,7 +134,8 @@ def test_feedback_names_the_task_that_came_late(grade):
     policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.tour]\ndue = "2024-03-10"\n'
     grade({"ada.zip": zipped(tour("+."))}, "--submitted", "2024-03-09", policy=policy)
     run = grade({"ada.zip": zipped(tour("++"))}, "--submitted", "2024-03-12")
-    assert run.points == {"ada": 1.5} and "task T.2 late" in str(run.rows("moodle_tour.csv"))
+    [paper] = run.results.learners[0].papers
+    assert run.points == {"ada": 1.5} and "task T.2 late" in comments.of(paper).lines[0]
     assert "Task T.2: Submitted late" in (run.out / "learners/ada.html").read_text("utf-8")
 
 
@@ -214,12 +215,10 @@ def test_a_partial_copy_without_a_time_stays_late_when_the_late_work_is_download
 
 
 @pytest.mark.parametrize("is_term", [False, True])
-def test_the_pages_mention_a_penalty_or_a_class_list_only_if_there_is_one(grade, small_course, is_term):
+def test_the_pages_mention_a_penalty_only_if_there_is_one(grade, small_course, is_term):
     options = {"policy": LATE_POLICY, "listed": "learner\nada\n"} if is_term else {}
     out = grade(tour("+-", "ada/"), **options).out
     review = Review(out, MODULES)
-    review.post("export")
-    assert ("your last class list" in review.page("export")) is is_term
     assert ("Late penalties" in review.page("exercise", assignment="tour", exercise="T.2")) is is_term
     assert "<h2>The tour</h2>" in review.page("exercises")
     index = (out / "index.html").read_text("utf-8")

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.results import HoldReason
 from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, notebook
 from tests.grading.test_term import ANN, BOB, BOB_LATE, CLASS, DAILY
 
@@ -46,10 +43,11 @@ def test_a_group_and_a_decision_survive_leaving_renaming_and_a_namesake(later, g
 def test_another_section_leaves_zeros_and_excuses_alone(grade):
     grade({ANN: RIGHT}, listed=f"{CANVAS}ann,1,a,\ncyd,3,c,\neve,5,e,EX")
     done = grade({BOB: PARTLY}, listed=f"{CANVAS}bob,2,b,\ndan,4,d,")
-    assert done.canvas() == {"1": "5.00", "2": "3.00", "3": "0.00", "4": "0.00"}
-    assert done.column()["eve"] == "EX"
-    assert grade({BOB: RIGHT_SECOND}).canvas("canvas_01.csv").keys() == {"2", "4"}
-    assert grade({"cyd_3_20_a.ipynb": RIGHT}).canvas()["3"] == "5.00"
+    assert done.canvas() == {"2": "3.00", "4": "0.00"}
+    assert done.column() == {"ann": "5", "bob": "3", "cyd": "0", "dan": "0", "eve": "EX"}
+    assert {name for name, mark in grade({BOB: RIGHT_SECOND}).column("lesson 01").items() if mark} == {"bob", "dan"}
+    first_section = f"{CANVAS}ann,1,a,5\ncyd,3,c,0\neve,5,e,EX"
+    assert grade({"cyd_3_20_a.ipynb": RIGHT}, listed=first_section).canvas() == {"3": "5.00"}
 
 
 def test_another_section_leaves_an_undecided_zero_alone(grade):
@@ -106,19 +104,25 @@ def test_a_mark_belongs_to_the_version_that_the_instructor_saw(grade):
     grade({BOB: PARTLY, BOB_LATE: RIGHT}, "--late-percent", "20")
     for _ in range(2):
         assert grade(lines="bob,00.1,,,,,,,1.5").points == {"bob": 3.6}
-    assert "(the mark 1.5) was written before" in grade({BOB: notebook(first_answer="REWRITTEN")}).printed
+    assert "from 2 to 1.5. The answer in v3 is different" in grade({BOB: notebook(first_answer="REWRITTEN")}).printed
     assert grade(None, "--reconfirm", "bob").points == {"bob": 4.5}
-    assert grade(lines="bob,00.1,,,,,,,0").points == {"bob": 3}
+
+
+def test_a_changed_value_does_not_move_a_line_to_other_work(grade):
+    grade({BOB: PARTLY}, lines="bob,00.1,,,,,,,1")
+    grade({BOB: RIGHT})
+    assert grade(lines="bob,00.1,,,,,,,0").points == {"bob": 5}
 
 
 @pytest.mark.parametrize(
     ("lines", "message"),
     [
         ("bob,00.1,,,,,,,3", "from 0 to 2"),
-        ("bob,00,,,,,,,3", "one exercise"),
+        ("bob,,,,,,,,3", "one exercise or one assignment"),
+        ("bob,00,,,,,,,-1", "not a mark"),
         ("bob,00.1,1,,,,,,1", "both points and a mark"),
         ("bob,00.1,,,,,,,1\n2,00.1,,,,,,,2", "one learner"),
-        ("bob,00,,,,,,,,yes", "its waiting mark"),
+        ("bob,00,,,,,,,,yes", "the mark to export"),
     ],
 )
 def test_a_contradictory_mark_is_refused(lines, message, grade):
@@ -131,29 +135,19 @@ def test_points_under_two_names_of_one_learner_need_review(grade):
     assert (done.points, done.status) == ({"bob": 5}, 1)
 
 
-def test_a_line_accepts_one_waiting_mark_once(grade):
+def test_a_line_chooses_one_row_once(grade):
     grade({BOB_LATE: RIGHT})
-    done = grade(None, "--late-percent", "20", lines="bob,00,,,,,,,,3", listed=f"{CANVAS}bob,2,b,1")
-    [paper] = done.results.learners[0].papers
-    assert [hold.reason for hold in paper.holds] == [HoldReason.LOWERED, HoldReason.OVERWRITES]
-    assert grade(lines="bob,00,,,,,,,,4").canvas() == {"2": "4.00"}
+    typed = f"{CANVAS}bob,2,b,1"
+    done = grade(None, "--late-percent", "20", lines="bob,00,,,,,,,,3", listed=typed)
+    assert (done.canvas(), done.column(), done.status) == ({}, {"bob": "4"}, 1)
+    assert grade(lines="bob,00,,,,,,,,4", listed=typed).canvas() == {"2": "4.00"}
     assert grade(listed=f"{CANVAS}bob,2,b,4.5").canvas() == {}
 
 
-@pytest.mark.parametrize("line", ["bob,00,,,,,,,,4", "bob,00,-1"])
 @pytest.mark.parametrize("seen", ["", "1"])
-def test_a_line_does_not_overwrite_a_mark_that_reached_the_lms_later(grade, line, seen):
-    grade({BOB_LATE: RIGHT})
-    assert grade(None, "--late-percent", "20", listed=f"{CANVAS}bob,2,b,{seen}").canvas() == {}
-    assert grade(lines=line, listed=f"{CANVAS}bob,2,b,4.5").canvas() == {}
-    assert grade().canvas() == {}
-    assert "2" in grade(None, "--accept").canvas()
-
-
-@pytest.mark.parametrize(("now", "exported"), [("b,1", {"2": "4.00"}), ("c,1", {"2": "4.00"}), ("b,2", {})])
-def test_a_line_decides_a_conflict_that_an_earlier_release_showed(grade, now, exported):
-    path = grade({BOB: RIGHT}, listed=f"{CANVAS}bob,2,b,1").out / "record/ledger.json"
-    stored = json.loads(path.read_text())
-    del stored["rows"]["bob"]["00"]["lms_conflict"]
-    path.write_text(json.dumps(stored))
-    assert grade(lines="bob,00,-1", listed=f"{CANVAS}bob,2,{now}").canvas() == exported
+def test_a_deduction_does_not_overwrite_a_mark_that_reached_the_lms_later(grade, seen):
+    grade({BOB: RIGHT}, listed=f"{CANVAS}bob,2,b,{seen}")
+    typed = f"{CANVAS}bob,2,b,4.5"
+    for done in (grade(lines="bob,00,-1", listed=typed), grade(listed=typed)):
+        assert (done.canvas(), done.status) == ({}, 1)
+    assert grade(None, "--accept", listed=typed).canvas() == {"2": "4.00"}

@@ -83,7 +83,7 @@ def test_marks_can_be_entered_in_the_review_without_a_table(grade):
 def test_the_advice_for_another_maximum_in_the_lms_keeps_each_share(exam, grade):
     listed = "Student,ID,SIS Login ID,exam (7)\nPoints Possible,,,100\nann,1,ann,\n"
     assert "To convert the marks instead, pass --scale." in exam("learner,mark\nann,30", listed)[1]
-    assert grade(None, "--scale").canvas("canvas_exam.csv") == {"1": "75.00"}
+    assert grade(None, "--scale", listed=listed).canvas("canvas_exam.csv") == {"1": "75.00"}
 
 
 def ready_term(weeks):

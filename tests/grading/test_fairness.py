@@ -18,9 +18,13 @@ from labsupport.grading.results import Paper
 from tests.grading import downloads
 from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, SECOND, notebook
 from tests.grading.test_decisions import CANVAS, attempt
-from tests.grading.test_term import ANN, BOB, BOB_LATE, CLASS, DAILY, WORKSHEET, moodle
+from tests.grading.test_term import ANN, BOB, BOB_LATE, DAILY, WORKSHEET, moodle
 
 EXAM = "[assignments.midterm]\nmarks = 'midterm.csv'\npoints = 45\n"
+
+
+def unchosen(done):
+    return [row.learner for row in done.results.differences if row.is_unchosen]
 
 
 def sheet(status="", time="13 January 2020, 9:00 AM", bobs_status=""):
@@ -94,9 +98,10 @@ def test_an_extension_never_shortens_a_deadline(grade):
 
 
 def test_raw_marks_are_exported_if_the_lms_deducts(grade):
-    assert grade({ANN: RIGHT, BOB_LATE: RIGHT}, policy="lms_deducts = true").canvas() == {"1": "5.00", "2": "5.00"}
+    done = grade({ANN: RIGHT, BOB_LATE: RIGHT}, policy="lms_deducts = true", listed=f"{CANVAS}ann,1,a,\nbob,2,b,")
+    assert done.canvas() == {"1": "5.00", "2": "5.00"}
     done = grade(listed=f"{CANVAS}ann,1,a,4\nbob,2,b,4")
-    assert (done.canvas(), list(done.results.open)) == ({}, ["ann"])
+    assert (done.canvas(), unchosen(done)) == ({}, ["ann"])
     with pytest.raises(LearnerError, match="pay twice"):
         grade(None, "--late-percent", "10")
 
@@ -155,18 +160,23 @@ def test_a_total_is_the_best_allowed_choice_and_never_falls_with_better_work_or_
 
 
 def test_an_exam_takes_its_marks_from_a_table(grade):
-    done = grade({ANN: RIGHT}, policy=EXAM, listed=f"{CLASS}cyd,3")
+    def gradebook(anns_mark=""):
+        header = "Student,ID,SIS Login ID,00 Start here (5),midterm (6)\nPoints Possible,,,5,45\n"
+        return f"{header}ann,1,a,5,{anns_mark}\nbob,2,b,0,\ncyd,3,c,0,"
+
+    done = grade({ANN: RIGHT}, policy=EXAM, listed=gradebook())
     assert done.status == 0 and "midterm has no marks yet" in done.printed
     table = done.out / "midterm.csv"
     table.write_text("learner,mark,comment\nann,35,well argued\n2,EX\ncid,9")
-    done = grade()
+    done = grade(listed=gradebook())
     assert done.column("term percent") == {"ann": "80.0", "bob": "0.0", "cyd": ""}
     assert done.canvas("canvas_midterm.csv") == {"1": "35.00"} and "cid: is listed in midterm.csv" in done.printed
     page = (done.out / "learners" / "ann_1.html").read_text("utf-8")
     assert "well argued" in page and "midterm with the weight 45" in page
     table.write_text("learner,mark\nann,3\n2,EX")
-    assert "would drop from 35 of 45 to 3 of 45" in grade(lines="cyd,midterm,,,,,,,9").printed
-    done = grade(None, "--accept", "midterm")
+    done = grade(lines="cyd,midterm,,,,,,,9", listed=gradebook(35))
+    assert (done.canvas("canvas_midterm.csv"), unchosen(done), done.status) == ({"3": "9.00"}, ["ann"], 1)
+    done = grade(None, "--accept", "midterm", "--repeat", listed=gradebook(35))
     assert (done.canvas("canvas_midterm.csv"), done.status) == ({"1": "3.00", "3": "9.00"}, 0)
     for rows, message in [("ann,46", "0 to 45"), ("ann,1\nann,2", "repeats"), ("ann,1\n1,2", "one learner")]:
         table.write_text(f"learner,mark\n{rows}")
@@ -215,8 +225,9 @@ def test_a_forgotten_assignment_option_can_be_added_and_taken_back(grade):
     policy = "[assignments.a]\nexercises = ['00.1']\n[assignments.b]\nexercises = ['00.2']"
     grade({ANN: PARTLY}, "--assignment", "a", policy=policy)
     assert "counts for a and b" in grade({ANN: RIGHT}).printed
-    assert "would drop from 2 of 2 to 0 of 2" in grade({ANN: RIGHT}, "--assignment", "b").printed
-    assert grade({ANN: RIGHT}, "--accept").points == {"ann": 3}
+    done = grade({ANN: RIGHT}, "--assignment", "b")
+    assert [(one.before, one.after) for one in done.results.changes] == [("2 of 2", "0 of 2")]
+    assert done.points == grade({ANN: RIGHT}).points == {"ann": 3}
     assert grade({ANN: RIGHT}, "--assignment", "a").points == {"ann": 5}
 
 

@@ -20,6 +20,7 @@ from labsupport import cli, formats
 from labsupport.errors import LearnerError
 from labsupport.grading import grade, migration
 from labsupport.grading.reports import tables
+from labsupport.grading.results import Status
 from labsupport.lessons import catalogue
 from labsupport.publish import additions, release
 from tests.grading import downloads
@@ -59,6 +60,11 @@ def contents(folder):
     return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
+def gradebook(*names):
+    """Return a Canvas gradebook that has no marks yet."""
+    return "Student,ID,SIS Login ID,Section\n" + "".join(f"{name},{101 + n},{name},A\n" for n, name in enumerate(names))
+
+
 def regraded(folder, *flags):
     """Grade again with a pool in which every answer passes, so that a verdict which was not kept changes a mark."""
     return run(folder, {}, *flags, modules=MODULES)
@@ -75,7 +81,7 @@ def test_an_old_folder_keeps_its_seed_its_marks_and_its_files(version, tmp_path)
         assert after["learners"] == before["learners"]
         assert set(before) <= set(after)
         assert "add --regrade" in str(done.results.warnings) and "No mark has changed." in done.printed
-    assert set(files) <= set(contents(tmp_path / "out"))
+    assert all(name.startswith(("canvas", "moodle")) for name in files.keys() - contents(tmp_path / "out").keys())
     files.pop("changes.csv", None)
     assert contents(tmp_path / "out" / f"format-{version}") == files
 
@@ -95,8 +101,9 @@ def test_the_real_grader_shows_an_old_verdict_with_its_evidence(version, tmp_pat
 def test_an_old_verdict_is_replaced_on_request_and_the_changed_mark_is_reported(version, flags, tmp_path):
     old_folder(version, tmp_path)
     done = regraded(tmp_path, *flags)
-    assert "ben, 00: 4.5 of 5 -> 6.5 of 5 (waiting): the answers were judged again" in done.printed
-    assert "earn more than when you added 1.5 points" in regraded(tmp_path).printed
+    assert "ben, 00: 4.5 of 5 -> undecided" in done.printed
+    [question] = regraded(tmp_path).results.learners[1].papers[0].questions
+    assert (question.keep.label, question.drop.label) == ("Keep them: 6.5 of 5", "Remove them: 5 of 5")
     assert run(tmp_path, {}, changes=HEADER, modules=MODULES).points["ben"] == 5
     assert ("add --regrade" in done.printed) == (flags != ["--regrade"])
 
@@ -113,25 +120,25 @@ def test_a_released_term_keeps_its_marks_decisions_and_history_and_takes_new_wor
     for name in ("changes.csv", "history.csv", "canvas_week-01.csv"):
         assert (done.out / name).read_bytes() == files[name]
     done = run(tmp_path, {f"colecy_103_9004_{FIRST}": RIGHT}, modules=MODULES)
-    assert done.canvas("canvas_week-01.csv") == {"101": "5.00", "102": "3.90", "103": "5.00"}
+    assert list(done.column("lesson week-01").values())[:3] == ["5", "3.9", "5"]
 
 
 def test_the_reports_of_a_released_term_are_rebuilt_with_its_stages_and_their_credit(tmp_path):
     files = old_term(6, tmp_path)
     before = grades(tmp_path)
-    exports = [name for name in files if name.startswith(("canvas", "moodle", "grades.csv"))]
-    for name in (*exports, "grades.json", "record/reports.json"):
+    exports = [name for name in files if name.startswith(("canvas", "moodle"))]
+    for name in (*exports, "grades.csv", "grades.json", "record/reports.json"):
         (tmp_path / "out" / name).unlink()
     shutil.rmtree(tmp_path / "out" / "learners")
     done = run(tmp_path, {}, place=None, modules=MODULES)
     after = contents(done.out)
-    assert files.keys() <= after.keys()
+    assert files.keys() - after.keys() == set(exports)  # Only an export writes those.
     assert keys_of(before) <= keys_of(grades(tmp_path))
-    for name in (*exports, "term.toml", *(name for name in files if name.endswith(".ipynb"))):
+    for name in ("grades.csv", "term.toml", *(name for name in files if name.endswith(".ipynb"))):
         assert after[name] == files[name], name
     [mark] = done.results.learners[1].papers[1].marks
     assert [stage.title for stage in mark.verdict.stages if stage.is_done] == ["Process a job", "Lose no job"]
-    assert done.canvas("canvas_week-02.csv")["102"] == "1.90"
+    assert done.results.learners[1].papers[1].exported_points == 1.9
     assert b"Count it once" in after["learners/Bell_Ben_102.html"]
 
 
@@ -154,7 +161,7 @@ def test_the_first_releases_command_applies_its_table_once_and_writes_its_files(
         key: before[key] for key in before if key != "tests"
     }
     assert [set(test) for test in after["tests"]] == [set(test) for test in before["tests"]]
-    assert done.rows("canvas_12.csv")[1][-1] == "8.00"
+    assert [one.points for one in done.results.lessons if one.name == "12"] == [8]
 
 
 @all_formats
@@ -165,9 +172,9 @@ def test_an_old_folder_keeps_its_marks_and_decisions_without_its_submissions(ver
     assert (done.status, grades(tmp_path)["learners"]) == (0, before["learners"])
     done = run(tmp_path, {f"late/di/{FIRST}": RIGHT}, place="late", modules=MODULES)
     assert grades(tmp_path)["learners"][:3] == before["learners"]
-    assert [done.canvas()[name] for name in ("ada", "ben", "di")] == ["5.00", "4.50", "5.00"]
+    assert [done.column()[name] for name in ("ada", "ben", "di")] == ["5", "4.5", "5"]
     done = run(tmp_path, {f"v2/ada/{FIRST}": downloads.PARTLY, f"v2/ben/{FIRST}": RIGHT}, place="v2", modules=MODULES)
-    assert (done.canvas()["ada"], list(done.results.open)) == ("5.00", ["ben"])
+    assert (done.column()["ada"], list(done.results.open)) == ("5", ["ben"])
 
 
 def test_the_options_of_an_old_run_are_recovered_from_its_marks(tmp_path):
@@ -261,15 +268,16 @@ def work_queues(old=False, stamp=None, without=()):
 def test_a_notebook_is_not_marked_down_for_an_exercise_that_its_release_lacked(tmp_path):
     total = catalogue.lesson("12").points
     files = {f"ann/{QUEUES}": work_queues(old=True), f"bob/{QUEUES}": work_queues()}
-    done = run(tmp_path, files, modules=MODULES)
+    listed = gradebook("ann", "bob")
+    done = run(tmp_path, files, listed=listed, modules=MODULES)
     ann, bob = done.results.learners
     assert (done.status, ann.points, ann.of, bob.points, bob.of) == (0, 8, 8, total, total)
-    assert done.canvas("canvas_12.csv") == {"ann": f"{total:.2f}", "bob": f"{total:.2f}"}
-    assert [row[2] for row in done.rows("moodle_12.csv")[1:]] == [f"{total:.2f}"] * 2
+    assert done.canvas("canvas_12.csv") == {"101": f"{total:.2f}", "102": f"{total:.2f}"}
     assert tables.gradescope_results(ann)["score"] == total
     assert dict(zip(*done.rows("grades.csv")[:2], strict=True))["12.3"] == "EX"
     assert "a release that lacked 12.3" in done.printed
-    assert run(tmp_path / "new", files, "--only", "12.3", modules=MODULES).canvas("canvas_12.csv").keys() == {"bob"}
+    done = run(tmp_path / "new", files, "--only", "12.3", listed=listed, modules=MODULES)
+    assert done.canvas("canvas_12.csv").keys() == {"102"}
 
 
 @pytest.mark.parametrize("stamp", [None, 1, formats.NOTEBOOK.current])
@@ -289,11 +297,12 @@ def test_a_notebook_without_evidence_of_its_release_needs_review(tmp_path):
 def test_an_old_notebook_in_a_class_with_newer_ones_needs_the_instructors_decision(tmp_path):
     total = catalogue.lesson("12").points
     files = {f"{name}/{QUEUES}": work_queues(old=name == "ann") for name in ("ann", "bob", "cy")}
-    undecided = run(tmp_path, files, modules=MODULES)
-    assert undecided.status == 1 and "ann" not in undecided.canvas("canvas_12.csv")
+    listed = gradebook("ann", "bob", "cy")
+    undecided = run(tmp_path, files, listed=listed, modules=MODULES)
+    assert undecided.status == 1 and undecided.canvas("canvas_12.csv").keys() == {"102", "103"}
     for line, exported in [("ann,12,0", total), ("ann,12.3,0", 8)]:
-        done = run(tmp_path, {}, changes=f"{HEADER}{line}\n", modules=MODULES)
-        assert (done.status, done.canvas("canvas_12.csv")["ann"]) == (0, f"{exported:.2f}")
+        done = run(tmp_path, {}, "--accept", changes=f"{HEADER}{line}\n", listed=listed, modules=MODULES)
+        assert (done.status, done.canvas("canvas_12.csv")["101"]) == (0, f"{exported:.2f}")
 
 
 def test_a_newer_notebook_needs_review(tmp_path):
@@ -341,17 +350,20 @@ def test_the_export_for_otter_explains_why_there_is_none(tmp_path, capsys):
     assert "There is no export for Otter" in capsys.readouterr().err and list(tmp_path.iterdir()) == []
 
 
-def test_a_late_penalty_that_the_first_release_did_not_apply_needs_review_until_it_is_decided(tmp_path):
+def test_a_late_penalty_that_the_first_release_did_not_apply_lowers_no_mark_in_the_lms_without_a_choice(tmp_path):
     old_folder(1, tmp_path)
     (tmp_path / "in" / "ada" / FIRST).rename(tmp_path / "in" / f"ada_LATE_101_9001_{FIRST}")
     shutil.rmtree(tmp_path / "in" / "ada")
     table = tmp_path / "out" / "grades.csv"
     table.write_text(table.read_text().replace("ada,,", "ada,101,"))
+    listed = "Student,ID,SIS Login ID,Section,Lesson 00 (7)\n    Points Possible,,,,5\nada,101,ada,A,5.00\n"
+
+    def rows():
+        done = run(tmp_path, {}, "--late-percent", "20", "--lesson", "00", listed=listed, modules=MODULES)
+        return [(row.status, row.is_written) for row in done.results.differences if row.assignment == "00"]
+
     for _ in range(2):
-        done = regraded(tmp_path, "--late-percent", "20", "--lesson", "00")
-        assert done.status == 1 and "would drop from 5 of 5 to 4 of 5" in done.printed
+        assert rows() == [(Status.LOWER, False)]
     with (tmp_path / "out" / "changes.csv").open("a") as changes:
         changes.write("101,00,,no,\n")
-    done = regraded(tmp_path, "--late-percent", "20", "--lesson", "00")
-    assert "would drop" not in done.printed
-    assert done.column()["ada"] == "5"
+    assert rows() == [(Status.SAME, False)]

@@ -18,6 +18,7 @@ from grading_course import RIGHT
 from labsupport.errors import LearnerError
 from labsupport.grading import collect, grade, results
 from labsupport.grading.assembly.assemble import Assembled
+from labsupport.grading.decisions import Decisions
 from labsupport.grading.intake import instructor, submissions
 from labsupport.grading.reports import tables
 from labsupport.grading.sandbox import sandbox
@@ -93,12 +94,7 @@ def test_the_csv_tables_can_be_parsed_and_escape_formulas(small):
     with (small[1] / "grades.csv").open(newline="") as file:
         rows = {row["learner"]: row for row in csv.DictReader(file)}
     assert rows["'=bob, <b>"]["99.1"] == "0" and rows["ann"]["points"] == "9" and rows["ann"]["comment"] == "well done"
-    with (small[1] / "canvas.csv").open(newline="") as file:
-        header, possible, *rest = csv.reader(file)
-    assert header[:5] == ["Student", "ID", "SIS User ID", "SIS Login ID", "Section"]
-    assert possible == ["    Points Possible", "", "", "", "", "10.00"] and ["ann", "", "", "ann", "", "9.00"] in rest
-    with (small[1] / "moodle_99.csv").open(newline="") as file:
-        assert {row["Full name"]: row["Grade"] for row in csv.DictReader(file)}["cy"] == "1.50"
+    assert not list(small[1].glob("canvas*")), "a table for Canvas needs a gradebook"
 
 
 @pytest.mark.parametrize(
@@ -237,7 +233,7 @@ def test_the_best_of_several_notebooks_counts(tmp_path):
     found = graded([hand_in(tmp_path / "in", some)], tmp_path / "out", only=("99.2",))
     assert [(learner.name, learner.points) for learner in found.learners] == [("doeann", 2)]
     (line,) = found.problems
-    assert "the best one counts: doeann_47_2_y_99_small.ipynb with 2 points, not doeann_47_3_z" in line
+    assert line == "doeann: v1 of lesson 99 counts with 2 points, because the latest version, v2, earns 0"
 
 
 def test_a_learner_with_an_unreadable_submission_has_a_row_and_can_be_given_points(tmp_path):
@@ -318,15 +314,17 @@ def test_a_single_learner_can_be_regraded(small, tmp_path):
 
 def test_points_may_use_a_decimal_comma(tmp_path):
     (tmp_path / "changes.csv").write_text("learner;lesson;points;late;comment\nann;12;0,5;;\n")
-    assert instructor.read_changes(tmp_path).of(submissions.Owner("ann"), "12").points == 0.5
+    assert instructor.read_changes(tmp_path).lines["ann", "12"].points == 0.5
 
 
 def test_all_lines_for_one_learner_are_combined(tmp_path):
     (tmp_path / "changes.csv").write_text(
         "learner,lesson,points,late,comment\nann,,,no,ill\nann,12,1,,good\n17,12,2,,\n"
     )
-    changes = instructor.read_changes(tmp_path)
-    assert changes.of(submissions.Owner("ann", "17"), "12", "") == results.Adjustment(3, False, "good; ill")
+    ann = submissions.Owner("ann", "17")
+    changes = Decisions(instructor.read_changes(tmp_path))
+    changes.bind({ann: ()})
+    assert changes.of(ann, "12", "") == instructor.Adjustment(3, False, "good; ill")
 
 
 @pytest.mark.parametrize(

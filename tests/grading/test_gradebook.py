@@ -10,9 +10,10 @@ import pytest
 
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.collect import Notebook, candidates
+from labsupport.grading.decisions import Decisions
 from labsupport.grading.execution.orders import Judgment, Reply
 from labsupport.grading.gradebook import Filed, Folder, Gradebook
-from labsupport.grading.intake.instructor import Adjustments
+from labsupport.grading.intake.instructor import Changes
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.submissions import HandIn, Owner
 from labsupport.grading.journal import Journal, verdict_key
@@ -33,7 +34,7 @@ def judge(verdicts, notebooks, pool):
 def marked(verdicts, versions, **rules):
     """Return the results of the learner who submitted these versions."""
     assignment = Assignment.of("99", [LESSON.lesson], Rules(**rules))
-    gradebook = Gradebook(verdicts, Policy((assignment,)), Adjustments({}), datetime.datetime.now().astimezone())
+    gradebook = Gradebook(verdicts, Policy((assignment,)), Decisions(Changes({})), datetime.datetime.now().astimezone())
     [learner] = gradebook.results(Filed([(assignment, {versions[0].owner: Folder(versions)})])).learners
     return learner
 

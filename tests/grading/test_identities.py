@@ -153,10 +153,10 @@ def test_an_unmatched_submission_holds_back_the_zeros_until_it_is_assigned(tmp_p
     listed = "learner\nAda Quill\nben\ncy\n"
     done = run(tmp_path, files, listed=listed)
     assert (set(done.results.open), done.status) == ({"laptop", "Ada Quill", "cy"}, 1)
-    assert done.canvas() == {"ben": "3.00"}
+    assert done.column() == {"laptop": "", "Ada Quill": "", "ben": "3", "cy": ""}
     done = run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,,,ada quill\n")
     assert (done.points, done.status) == ({"Ada Quill": 5, "ben": 3, "cy": 0}, 0)
-    done = run(tmp_path, files, "--accept", listed=listed, changes=f"{BELONGS_TO}laptop,00,0,\n")
+    done = run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,00,0,\n")
     assert (done.points, done.status) == ({"laptop": 5, "Ada Quill": 0, "ben": 3, "cy": 0}, 0)
     with pytest.raises(LearnerError, match="assigns a submission to Eve"):
         run(tmp_path, files, listed=listed, changes=f"{BELONGS_TO}laptop,,,Eve\n")
@@ -173,8 +173,8 @@ def test_two_moodle_learners_with_the_same_name_get_exactly_two_marks(tmp_path):
     done = run(
         tmp_path, files, listed="First name,Last name,Email address\nJo,Roe,a@example.org\nJo,Roe,b@example.org\n"
     )
-    assert (done.points, done.status) == ({"Jo Roe (7)": 5, "Jo Roe (8)": 3}, 1)
-    assert not done.results.open and "needs the assignment's grading worksheet" in done.printed
+    assert (done.points, done.status) == ({"Jo Roe (7)": 5, "Jo Roe (8)": 3}, 0)
+    assert "grading worksheet" in done.printed and not list(done.out.glob("moodle*"))
 
 
 def test_a_moodle_participant_number_is_not_mistaken_for_a_class_list_id(tmp_path):

@@ -14,6 +14,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.grading.reports import canvas
+from labsupport.grading.reports.moodle import ZERO
 from labsupport.lessons import catalogue
 from tests.grading import model_lms
 from tests.grading.downloads import (
@@ -76,24 +77,23 @@ def test_a_stray_notebook_erases_no_mark_of_an_earlier_lesson(others_attach, tmp
     )
     assert done.canvas("canvas_00.csv") == {"4107": "5.00"}
     assert done.canvas("canvas_01.csv") == {str(id_): "10.00" for id_ in people}
-    assert done.rows("canvas.csv") == done.rows("canvas_01.csv")
     assert done.status == 0 and "Lesson 00 does not seem to be assigned" in done.printed
 
 
-@pytest.mark.parametrize("is_from_canvas", [False, True])
-def test_the_combined_table_has_no_empty_mark_and_says_so_to_a_class_on_canvas(is_from_canvas, tmp_path):
-    prefix = {name: f"{name}_410{n}_9000{n}_" if is_from_canvas else f"{name}/" for n, name in enumerate("abc")}
-    files = {prefix[name] + FIRST: RIGHT for name in "abc"} | {prefix[name] + SECOND: RIGHT_SECOND for name in "ab"}
-    done = run(tmp_path, files | {prefix["c"] + SECOND: b""})
-    assert [[row[0], *row[5:]] for row in done.rows("canvas.csv")[2:]] == [[name, "5.00", "10.00"] for name in "ab"]
-    assert ("canvas.csv leaves out" in done.printed) == is_from_canvas
-    assert done.canvas()["4102" if is_from_canvas else "c"] == "5.00"
+def test_no_table_for_canvas_has_an_empty_mark(tmp_path):
+    lms = model_lms.Canvas({name: (name, "") for name in "abc"}, {"00": 5, "01": 10})
+    files = {f"00/{lms.submit(name)}": RIGHT for name in "abc"}
+    files |= {f"01/{lms.submit(name)}": RIGHT_SECOND for name in "ab"} | {f"01/c_3_900_{SECOND}": b""}
+    done = run(tmp_path, files, listed=lms.download())
+    assert done.canvas() == dict.fromkeys("123", "5.00")
+    assert done.canvas("canvas_01.csv") == dict.fromkeys("12", "10.00")
+    assert done.canvas("canvas_term.csv") == dict.fromkeys("12", "100.00")
 
 
 def test_submitting_only_another_lesson_needs_a_review(tmp_path):
     done = run(tmp_path, CANVAS_TWO | {f"cedarlena_4103_90003_{SECOND}": RIGHT_SECOND}, listed=gradebook())
     assert "submitted lesson 01 instead of lesson 00" in done.results.open["Cedar, Lena"][0]
-    assert "4103" not in done.canvas()
+    assert list(done.canvas()) == ["4101", "4102"]
 
 
 @pytest.mark.parametrize(("listed", "status"), [(gradebook(), 1), ("", 0)])
@@ -101,14 +101,13 @@ def test_anonymous_submissions_give_no_table_for_canvas(listed, status, tmp_path
     files = {f"anon_x7Kp2_90001_{FIRST}": RIGHT, f"LATE_anon_Qr4t9_90002_{FIRST}": RIGHT}
     done = run(tmp_path, files, listed=listed)
     assert (list(done.out.glob("canvas*")), done.status) == ([], status)
-    assert "SpeedGrader" in done.printed and len(done.results.learners) == 2
+    assert ("SpeedGrader" if listed else "--class") in done.printed and len(done.results.learners) == 2
 
 
 @pytest.mark.parametrize(("cedar", "exported"), [("EX", {}), ("ex", {}), ("4.00", {}), ("", {"4103": "0.00"})])
 def test_a_zero_for_no_submission_replaces_neither_an_excuse_nor_a_mark(cedar, exported, tmp_path):
     done = run(tmp_path, CANVAS_TWO, listed=gradebook(cedar=cedar))
-    assert (done.canvas(), done.status) == ({"4101": "5.00", "4102": "3.00", **exported}, 0)
-    assert done.rows("canvas.csv") == done.rows("canvas_00.csv")
+    assert (done.canvas(), done.status) == ({"4101": "5.00", "4102": "3.00", **exported}, cedar == "4.00")
 
 
 def test_the_instructor_can_excuse_a_learner(tmp_path):
@@ -123,6 +122,8 @@ GROUPS = {f"team_1_4101_90001_{FIRST}": RIGHT, "team_2_4102_90002_work.ipynb": P
 @pytest.mark.parametrize("more", [{}, {f"team3_4103_90003_{FIRST}": RIGHT}], ids=["two", "three"])
 def test_a_number_in_a_groups_name_is_not_a_user_id(listed, more, tmp_path):
     done = run(tmp_path, GROUPS | more, listed=listed)
+    if not listed:
+        done = run(tmp_path, {}, place=None, listed=gradebook())
     # Lena Cedar gets no 0, because she may be a member of one of the groups.
     assert done.canvas() == {"4101": "5.00", "4102": "3.00", **({"4103": "5.00"} if more else {})}
     numbers = [re.findall(r"(?<=_)\d+(?=_)", name) for name in sorted(done.feedback())]
@@ -131,7 +132,7 @@ def test_a_number_in_a_groups_name_is_not_a_user_id(listed, more, tmp_path):
 
 def test_a_number_at_the_start_of_a_file_name_is_not_a_file_id(tmp_path):
     done = run(tmp_path, {f"ambertessa_41_90001_123456_{FIRST}": RIGHT, f"birchomar_42_90002_{FIRST}": PARTLY})
-    assert done.canvas() == {"41": "5.00", "42": "3.00"}
+    assert {one.id: one.points for one in done.results.learners} == {"41": 5, "42": 3}
 
 
 def test_an_export_with_split_names_has_no_extra_learners(tmp_path):
@@ -155,6 +156,9 @@ def test_an_export_with_split_names_has_no_extra_learners(tmp_path):
 def test_a_name_of_three_words_has_one_row_with_the_id_from_canvas(listed, tmp_path):
     files = {f"rouxélodieanne_4104_90004_{FIRST}": RIGHT, f"ambertessa_4101_90001_{FIRST}": PARTLY}
     done = run(tmp_path, files, listed=listed)
+    assert (done.points, done.status) == ({"Élodie Anne Roux": 5, "Tessa Amber": 3}, 0)
+    canvas_list = 'Student,ID,SIS Login ID\n"Roux, Élodie Anne",4104,u4\n"Amber, Tessa",4101,u1'
+    done = run(tmp_path, {}, place=None, listed=canvas_list)
     assert (done.canvas(), done.status) == ({"4104": "5.00", "4101": "3.00"}, 0)
 
 
@@ -166,8 +170,8 @@ def test_the_instructors_own_column_is_filled(title, tmp_path):
     assert done.rows("canvas_00.csv")[0][5:] == [title]
 
 
-def test_without_a_class_list_the_column_keeps_the_title_of_the_first_release(tmp_path):
-    assert run(tmp_path, CANVAS_TWO).rows("canvas.csv")[0][5:] == ["00 Start here"]
+def test_a_column_that_the_gradebook_lacks_keeps_the_title_of_the_first_release(tmp_path):
+    assert run(tmp_path, CANVAS_TWO, listed=gradebook("Quiz (1)")).rows("canvas_00.csv")[0][5:] == ["00 Start here"]
     assert set(canvas.COLUMN_TITLES) <= {lesson.number for lesson in catalogue.lessons()}
 
 
@@ -217,7 +221,7 @@ def test_moodles_worksheet_is_filled_in_with_its_own_headers_and_identifiers(hea
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(header, prefix, "5,00"))
     columns = header.split(",")
     assert (done.rows("moodle_00.csv")[0], done.status) == (columns, 0)
-    assert done.moodle(columns[3]) == {f"{prefix}17": "5.00", f"{prefix}18": "3.00", f"{prefix}19": "0.00"}
+    assert done.moodle(columns[3]) == {f"{prefix}17": "5.00", f"{prefix}18": "3.00", f"{prefix}19": ZERO}
     assert done.moodle(columns[5])[f"{prefix}17"] == "-"
     assert done.moodle(columns[6])[f"{prefix}18"].startswith("00.1 0/2 · 00.2 3/3")
     assert done.points == {"Tessa Amber": 5, "Omar Birch": 3, "Lena Cedar": 0}
@@ -230,7 +234,7 @@ def test_moodles_worksheet_is_filled_in_with_its_own_headers_and_identifiers(hea
 def test_the_worksheet_of_an_anonymous_assignment_is_filled_in(header, prefix, tmp_path):
     files = {f"{prefix}_17_assignsubmission_file/{FIRST}": RIGHT, f"{prefix}_18_assignsubmission_file/{FIRST}": PARTLY}
     done = run(tmp_path, files, listed="\n".join([header, *(f"{prefix} {number},,,5.00,-" for number in (17, 18, 19))]))
-    assert done.moodle(header.split(",")[2]) == {f"{prefix} 17": "5.00", f"{prefix} 18": "3.00", f"{prefix} 19": "0.00"}
+    assert done.moodle(header.split(",")[2]) == {f"{prefix} 17": "5.00", f"{prefix} 18": "3.00", f"{prefix} 19": ZERO}
     assert done.status == 0
 
 
@@ -250,11 +254,10 @@ LATE_PENALTY = 'time_zone = "UTC"\nlate_percent_per_day = 10\n[assignments.00]\n
 )
 def test_a_moodle_download_gets_no_table_without_its_worksheet(files, listed, tmp_path):
     done = run(tmp_path, files, listed=listed)
-    assert (list(done.out.glob("moodle*")), done.status, done.results.open) == ([], 1, {})
-    assert "needs the assignment's grading worksheet" in done.printed and max(done.points.values()) == 5
-    # A site may have no worksheets, so the request does not fail every later run.
+    assert (list(done.out.glob("moodle*")), done.status, done.results.open) == ([], 0, {})
+    assert "grading worksheet" in done.printed and max(done.points.values()) == 5
     done = run(tmp_path, {}, place=None)
-    assert done.status == 0 and "needs the assignment's grading worksheet" in done.printed
+    assert done.status == 0 and "grading worksheet" in done.printed
 
 
 def test_a_mark_waits_for_the_worksheets_time_unless_it_has_no_points_to_lose(grade):
@@ -263,9 +266,9 @@ def test_a_mark_waits_for_the_worksheets_time_unless_it_has_no_points_to_lose(gr
     grade(files, policy=LATE_PENALTY)
     done = grade()
     assert done.points == {"cyd": 0} and "again with its grading worksheet in --class" in done.printed
-    assert grade(listed=lms.download()).moodle() == {"Participant 3": "0.00"}
+    assert grade(listed=lms.download()).moodle() == {"Participant 3": ZERO}
     done = grade(files, listed=lms.download())
-    assert (list(done.moodle().values()), done.status) == (["5.00", "4.50", "0.00"], 0)
+    assert (list(done.moodle().values()), done.status) == (["5.00", "4.50", ZERO], 0)
 
 
 @pytest.mark.parametrize(
@@ -282,21 +285,9 @@ def test_other_work_does_not_wait_for_a_worksheet(files, flags, policy, grade):
     assert not done.results.open and max(done.points.values()) == 5
 
 
-def test_a_mark_that_an_earlier_release_exported_without_a_time_stays_final_but_new_work_waits(grade):
-    out = grade(MOODLE_TWO, policy=LATE_PENALTY.replace("day = 10", "day = 0")).out
-    ledger = json.loads((out / "record/ledger.json").read_text())
-    for rows in ledger["rows"].values():
-        del rows["00"]["timeless"]
-    (out / "record/ledger.json").write_text(json.dumps(ledger))
-    for _ in range(2):
-        assert grade(policy=LATE_PENALTY).points == {"Tessa Amber": 5, "Omar Birch": 3}
-    grade({f"Omar Birch_18_assignsubmission_file/{FIRST}": RIGHT})
-    assert list(grade().results.open) == ["Omar Birch"]
-
-
 def test_the_id_from_moodle_is_never_exported_to_canvas(tmp_path):
-    done = run(tmp_path, CANVAS_TWO | {f"Lena Cedar_17_assignsubmission_file/{FIRST}": RIGHT})
-    assert list(done.canvas()) == ["4101", "4102", "Lena Cedar"]
+    done = run(tmp_path, CANVAS_TWO | {f"Lena Cedar_17_assignsubmission_file/{FIRST}": RIGHT}, listed=gradebook())
+    assert done.canvas() == {"4101": "5.00", "4102": "3.00", "4103": "5.00"}
 
 
 @pytest.mark.parametrize(
@@ -306,21 +297,21 @@ def test_each_member_gets_the_groups_mark(header, tmp_path):
     members = {6: "Team A", 7: "Team B", 8: "Team A", 9: "Default group"}
     rows = [f"Participant {number},Learner {number},,{group},,5.00,-" for number, group in members.items()]
     done = run(tmp_path, MOODLE_GROUPS, listed="\n".join([header, *rows]))
-    marks = {"Participant 6": "5.00", "Participant 7": "0.00", "Participant 8": "5.00", "Participant 9": "3.00"}
+    marks = {"Participant 6": "5.00", "Participant 7": ZERO, "Participant 8": "5.00", "Participant 9": "3.00"}
     assert (done.moodle(header.split(",")[4]), done.status) == (marks, 0)
 
 
 def test_a_different_maximum_in_moodle_requires_the_scale_option(tmp_path):
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(maximum="100.00"))
-    assert (done.moodle(), done.status) == ({}, 1) and "maximum there is 100" in done.printed
+    assert (list(done.out.glob("moodle*")), done.status) == ([], 1) and "maximum there is 100" in done.printed
     done = run(tmp_path, MOODLE_TWO, "--scale", listed=worksheet(maximum="100.00"))
-    assert (sorted(done.moodle().values()), done.status) == (["0.00", "100.00", "60.00"], 0)
+    assert (sorted(done.moodle().values()), done.status) == ([ZERO, "100.00", "60.00"], 0)
 
 
 def test_a_mark_that_moodle_would_skip_needs_a_review(tmp_path):
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(), changes=f"{CHANGES}Tessa Amber,00,1\n")
     assert (set(done.moodle()), done.status) == ({"Participant 18", "Participant 19"}, 1)
-    assert "above the maximum" in done.printed
+    assert "above the maximum" in done.printed and "does not list" not in done.printed
 
 
 @pytest.mark.parametrize(
@@ -328,7 +319,7 @@ def test_a_mark_that_moodle_would_skip_needs_a_review(tmp_path):
 )
 def test_a_worksheet_that_cannot_take_points_needs_a_review(header, tmp_path):
     done = run(tmp_path, MOODLE_TWO, listed=worksheet(header, maximum="pass").replace("-", ""))
-    assert (done.rows("moodle_00.csv")[1:], done.status) == ([], 1)
+    assert (list(done.out.glob("moodle*")), done.status) == ([], 1)
 
 
 def test_a_shortened_worksheet_is_completed_if_its_language_is_known(tmp_path):
@@ -361,13 +352,20 @@ def test_moodle_displays_the_feedback_as_it_was_written(tmp_path):
 @pytest.mark.parametrize("data", [UNJUDGED, b"%PDF-1.7"], ids=["no verdict", "unreadable"])
 @pytest.mark.parametrize(
     ("line", "is_decided"),
-    [("", False), ("ben,00,,no,was ill", False), ("ben,00,0", True), ("BEN,0,,,seen", True), ("2,00,1", True)],
+    [
+        ("", False),
+        ("ben,00,,no,was ill", False),
+        ("ben,00,0", True),
+        ("BEN,0,,,seen", False),
+        ("BEN,0,0,,seen", True),
+        ("2,00,1", True),
+    ],
 )
 def test_an_undecided_mark_reaches_no_lms(data, line, is_decided, tmp_path):
     files = {f"ada_1_11_{FIRST}": RIGHT, f"ben_2_12_{FIRST}": data}
-    done = run(tmp_path, files, changes=f"{CHANGES}{line}\n")
+    done = run(tmp_path, files, changes=f"{CHANGES}{line}\n", listed="Student,ID,SIS Login ID\nada,1,a\nben,2,b")
     assert done.status == (not is_decided)
-    assert ("2" in done.canvas()) == ("2" in done.canvas("canvas.csv")) == is_decided
+    assert list(done.canvas()) == ["1", "2"][: 1 + is_decided]
     assert len(done.feedback()) == 1 + is_decided
     header, _, ben = done.rows("grades.csv")
     assert bool(ben[header.index("points")]) == is_decided != bool(ben[header.index("review")])
@@ -377,9 +375,9 @@ def test_an_undecided_mark_reaches_no_lms(data, line, is_decided, tmp_path):
 
 def test_regrading_removes_a_now_undecided_mark_from_the_exports(tmp_path):
     name = f"ada_1_11_{FIRST}"
-    assert run(tmp_path, {name: PARTLY}).canvas() == {"1": "3.00"}
+    assert run(tmp_path, {name: PARTLY}, listed="Student,ID,SIS Login ID\nada,1,a").canvas() == {"1": "3.00"}
     done = run(tmp_path, {name: UNJUDGED})
-    assert done.canvas() == done.canvas("canvas.csv") == {} and not (done.out / "feedback_00.zip").exists()
+    assert done.canvas() == {} and not (done.out / "feedback_00.zip").exists()
 
 
 @pytest.mark.parametrize(

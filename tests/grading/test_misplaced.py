@@ -89,7 +89,7 @@ def test_the_review_shows_the_cell_and_only_such_learners_are_queued(course, tmp
     with served(tmp_path / "out") as (url, _):
         for name, (_, queued) in LEARNERS.items():
             for question in queued:
-                page = request(f"{url}answer?learner={name.replace(' ', '+')}&assignment=60&exercise={question}")[1]
+                page = request(f"{url}answer?learner={name.replace(' ', '+')}&assignment=60&exercise={question}+v1")[1]
                 assert MINE in Markup(page).striptags(), name
 
 
@@ -111,7 +111,7 @@ def test_a_misplaced_cell_keeps_its_type_and_its_pictures(course, tmp_path):
     submit(tmp_path, course, {"ada": [insert(cell, "why") for cell in cells]})
     grade(tmp_path, course, status=1)
     with served(tmp_path / "out") as (url, _):
-        page = request(f"{url}answer?learner=ada&assignment=60&exercise=60.2")[1]
+        page = request(f"{url}answer?learner=ada&assignment=60&exercise=60.2+v1")[1]
     assert page.count('<img src="data:image/webp') == 2
     assert f"<p>{MINE}</p>" in page and "<pre>a\n  *b*</pre>" in page
 
@@ -154,44 +154,30 @@ def test_only_answers_with_the_same_added_cells_are_selected_together(course, tm
     assert selected == [["ada", "ben"], ["cy", "ed"], ["di"]]
 
 
-def test_an_exported_zero_reopens_only_with_a_regrade(course, tmp_path):
+def test_an_earlier_releases_zero_stays_until_its_final_mark_is_removed(course, tmp_path):
     out = tmp_path / "out"
     submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
     grade(tmp_path, course, status=1)
-    # This makes the ledger of a release that has exported the 0.
+    # This makes the migrated ledger of a release that has exported the 0.
     ledger = json.loads((out / "record/ledger.json").read_text())
-    del ledger["misplaced"]
-    ledger["rows"]["ada"]["60"] |= {"shown": "0 of 7", "exported": [[0, 7]]}
+    ledger["rows"]["ada"]["60"] |= {"shown": "0 of 7", "exported": [[0, 7]], "is_unchecked": True}
     (out / "record/ledger.json").write_text(json.dumps(ledger))
     printed = labsupport("grade", "--out", out)
-    assert "No mark has changed." in printed and "left 60.2 blank, but added or edited other cells" in printed
-    labsupport("grade", "--out", out, "--regrade", status=1)
-    marks = {"mark-60.2": "1.5", "mark-60.3": "0", "mark-60.4": "0"}
+    assert "No mark has changed." in printed and "remove in the review: ada, 60" in printed
+    marks = {"mark-60.2 v1": "1.5", "mark-60.3 v1": "0", "mark-60.4 v1": "0", "mark": ""}
     with served(out) as (url, _):
         page = request(f"{url}mark?learner=ada&assignment=60")[1]
         assert MINE in page and request(f"{url}mark", fields(page) | marks)[0] == 200
-        request(f"{url}export", {})
-    assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1.5
+    assert "1.5 of 7" in labsupport("grade", "--out", out)
     assert MINE in (out / "learners" / "ada.html").read_text("utf-8")
 
 
-def test_a_second_copy_with_only_an_added_cell_is_read_but_reopens_no_exported_mark(course, tmp_path):
-    out = tmp_path / "out"
+def test_a_second_copy_with_only_an_added_cell_is_read(course, tmp_path):
     submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
     folder = tmp_path / "class" / "ada"
     (folder / NAME).rename(folder / "mine.ipynb")
     submit(tmp_path, course, {"ada": [], "ben": []})
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ALL, "ben": []}
-    # This makes the ledger of a release that has read only the untouched copy, and exported its 0.
-    ledger = json.loads((out / "record/ledger.json").read_text())
-    del ledger["misplaced"], ledger["overlooked"]
-    ledger["rows"]["ada"]["60"] = ledger["rows"]["ben"]["60"]
-    (out / "record/ledger.json").write_text(json.dumps(ledger))
-    for _ in range(2):
-        printed = labsupport("grade", "--out", out)
-        assert "No mark has changed." in printed
-    assert "ada" in labsupport("grade", "--out", out, "--regrade", status=1)
-    # Such a copy is new work if it arrives after the export.
     shutil.copy(folder / "mine.ipynb", tmp_path / "class" / "ben")
     assert to_mark(grade(tmp_path, course, status=1)) == {"ada": ALL, "ben": ALL}
 
@@ -211,7 +197,7 @@ def test_a_resubmission_is_asked_about_only_if_an_added_cell_differs(course, tmp
     grade(tmp_path, course, status=1)
     with served(tmp_path / "out") as (url, _):
         form = fields(request(f"{url}mark?learner=ada&assignment=60")[1])
-        assert request(f"{url}mark", form | {"mark-60.2": "1", "mark-60.3": "0", "mark-60.4": "0"})[0] == 200
+        assert request(f"{url}mark", form | {"mark-60.2 v1": "1", "mark-60.3 v1": "0", "mark-60.4 v1": "0"})[0] == 200
     submit(tmp_path, course, {"ada": [*own, insert(code("first_try = 1"), "why"), insert(code(""), "why")]})
     assert grade(tmp_path, course)["ada"]["60.2"]["points"] == 1
     submit(tmp_path, course, {"ada": [*own, insert(code("second_try = 2"), "why")]})
@@ -230,7 +216,7 @@ def test_the_learners_page_shows_the_answer_as_the_review_does(course, tmp_path)
     page = (tmp_path / "out" / "learners" / "ada.html").read_text("utf-8")
     answer = re.search(r'<div class="written-answer">.*?\n</div>', page, re.DOTALL)[0]
     with served(tmp_path / "out") as (url, _):
-        assert answer in request(f"{url}answer?learner=ada&assignment=60&exercise=60.2")[1]
+        assert answer in request(f"{url}answer?learner=ada&assignment=60&exercise=60.2+v1")[1]
     assert "<strong>Load</strong>" in answer and "<ins> &lt;script&gt;" in answer
     assert set(re.findall(r"<(?:script|a |img src=.[^;]*)", answer)) == {'<img src="data:image/webp'}
     assert "default-src 'none'" in page and "img-src data:" in page
@@ -263,7 +249,7 @@ def test_the_learners_page_gives_no_zero_for_an_unmarked_answer_or_an_excuse(cou
 
         assert {"ada: 1 of 7 points so far", "60.2: not marked yet, out of 2 points"} <= headings()
         assert {"ada: excused", "60.2: does not count"} <= headings({"excused": "on"})
-        assert {"ada: 1 of 7 points", "60.2: 0 of 2 points"} <= headings({"excused": "", "mark-60.2": "0"})
+        assert {"ada: 1 of 7 points", "60.2: 0 of 2 points"} <= headings({"excused": "", "mark-60.2 v1": "0"})
 
 
 def test_pack_promises_no_mark_for_a_blank_cell(course, tmp_path):

@@ -8,8 +8,8 @@ import stat
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import migration, outputs
-from labsupport.grading.reports import exports, imports
+from labsupport.grading import migration, record_paths
+from labsupport.grading.reports import exports
 from labsupport.grading.review.desk import Desk
 from tests.grading import downloads
 
@@ -37,7 +37,7 @@ def test_a_file_with_the_name_of_any_output_survives_repeated_runs(tmp_path):
     inputs = ("term.toml", "changes.csv", ".gitignore", "journal.jsonl", "record/")
     replaced = {name for name in written if not name.startswith(inputs)}
     assert {"grades.csv", "index.html", "canvas_00.csv"} <= replaced
-    deleted = {"canvas.csv", "canvas_term.csv", "gradescope/settings.json"}
+    deleted = {"canvas_term.csv", "gradescope/settings.json"}
     for number, name in enumerate(sorted(replaced.difference(exports.names_for("00")) | deleted)):
         folder = tmp_path / str(number)
         mine = write(folder / "out" / name)
@@ -50,7 +50,7 @@ def test_a_file_with_the_name_of_any_output_survives_repeated_runs(tmp_path):
 
 
 def test_other_files_stay_and_a_second_run_adds_none(tmp_path):
-    names = ("notes.txt", "canvas_export.csv", "moodle_worksheet.csv", "gradescope/autograder.zip")
+    names = ("notes.txt", "canvas.csv", "canvas_export.csv", "moodle_worksheet.csv", "gradescope/autograder.zip")
     own = [write(tmp_path / "out" / name) for name in names]
     write(tmp_path / "out/term.toml", "partial = true\n")
     out = grade_into(tmp_path).out
@@ -63,7 +63,7 @@ def test_other_files_stay_and_a_second_run_adds_none(tmp_path):
 def test_what_is_edited_or_added_between_runs_is_backed_up_once(tmp_path):
     out = grade_into(tmp_path).out
     edited = ("grades.csv", "canvas_00.csv")
-    added = ("canvas.csv", "moodle_00.csv", "learners/notes.html", "gradescope/settings.json")
+    added = ("canvas_term.csv", "moodle_00.csv", "learners/notes.html", "gradescope/settings.json")
     for name in (*edited, *added):
         write(out / name, f"my {name}")
     assert "were copied to backups/" in " ".join(grade_into(tmp_path).printed.split())
@@ -83,7 +83,7 @@ def test_a_file_that_is_saved_after_a_failed_first_run_is_backed_up(tmp_path):
 
 def test_only_the_tables_of_an_earlier_release_are_backed_up_and_only_once(tmp_path):
     out = grade_into(tmp_path).out
-    (out / outputs.FILE_NAME).unlink()
+    (out / record_paths.OUTPUTS).unlink()
     write(out / "grades.csv")
     for _ in range(2):
         assert grade_into(tmp_path).status == 0
@@ -99,7 +99,7 @@ def test_a_file_with_the_name_of_an_assignments_first_export_is_backed_up(tmp_pa
     write(out / "exam.csv", "name,mark\nAnn Doe,7\n")
     with (out / "term.toml").open("a") as policy:
         policy.write('\n[assignments.exam]\npoints = 10\nmarks = "exam.csv"\n')
-    Desk(out, downloads.MODULES).export(imports.no_answer) if in_review else grade_into(tmp_path)
+    Desk(out, downloads.MODULES).export(()) if in_review else grade_into(tmp_path)
     copies = {path.name: path.read_text() for path in out.glob("backups/*/*")}
     assert copies == {"canvas_00.csv": "mine", "canvas_exam.csv": "mine"}
 

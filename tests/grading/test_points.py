@@ -15,15 +15,16 @@ FILES = {f"ann/{FIRST}": RIGHT, f"bob/{FIRST}": PARTLY}
 HUNDRED = "[assignments.00]\npoints = 100\n"
 
 
+def gradebook(maximum=100, ann="", bob=""):
+    return f"Student,ID,SIS Login ID,00 Start here (7)\nPoints Possible,,,{maximum}\nann,1,ann,{ann}\nbob,2,bob,{bob}\n"
+
+
 @pytest.mark.parametrize("policy", [HUNDRED, "points = 100\n"])
 def test_every_report_has_the_maximum(grade, policy):
     done = grade(FILES, policy=policy)
     assert done.status == 0 and "60 of 100" in done.printed
     assert done.column() == done.column("points") == {"ann": "100", "bob": "60"}
     assert done.column("of") == {"ann": "100", "bob": "100"}
-    assert done.canvas() == {"ann": "100.00", "bob": "60.00"}
-    assert float(done.rows("canvas_00.csv")[1][-1]) == 100
-    assert [row[2:4] for row in done.rows("moodle_00.csv")[1:]] == [["100.00", "100.00"], ["60.00", "100.00"]]
     [lesson] = json.loads((done.out / "grades.json").read_text())["learners"][1]["lessons"]
     assert (lesson["points"], lesson["of"]) == (60, 100)
     page = (done.out / "learners" / "bob.html").read_text("utf-8")
@@ -31,12 +32,20 @@ def test_every_report_has_the_maximum(grade, policy):
     assert "60 of 100" in (done.out / "index.html").read_text("utf-8")
 
 
+def test_the_tables_for_both_systems_have_the_maximum(grade):
+    done = grade(FILES, policy=HUNDRED, listed="Identifier,Full name\nParticipant 1,ann\nParticipant 2,bob")
+    assert [row[2:4] for row in done.rows("moodle_00.csv")[1:]] == [["100.00", "100.00"], ["60.00", "100.00"]]
+    done = grade(None, "--repeat", listed=gradebook())
+    assert done.canvas() == {"1": "100.00", "2": "60.00"}
+    assert float(done.rows("canvas_00.csv")[1][-1]) == 100
+
+
 @pytest.mark.parametrize(("maximum", "partly"), [(7.5, 4.5), (33.33, 20), (100.0, 60)])
 def test_the_advice_to_use_the_maximum_of_the_lms_works(grade, maximum, partly):
     listed = f"Student,ID,SIS Login ID,Week (7)\nPoints Possible,,,{maximum}\nann,1,ann,\nbob,2,bob,\n"
     policy = '[assignments.00]\ncanvas_column = "Week"\n'
     setting = re.search(r"set (points = \S+)", grade(FILES, policy=policy, listed=listed).printed)[1]
-    done = grade(policy=policy + setting)
+    done = grade(policy=policy + setting, listed=listed)
     assert (done.status, done.canvas()) == (0, {"1": f"{maximum:.2f}", "2": f"{partly:.2f}"})
     assert f"{partly} of {maximum:g} points" in (done.out / "learners" / "bob_2.html").read_text("utf-8")
 
@@ -49,10 +58,10 @@ def test_fractional_maxima_add_up_without_rounding_errors(grade):
 
 def test_the_review_shows_the_maximum_and_takes_marks_in_the_exercises_points(grade):
     review = Review(grade({f"ann/{FIRST}": UNJUDGED}, policy=HUNDRED).out)
-    review.decide("ann", {"mark-00.1": "1"})
+    review.decide("ann", {"mark-00.1 v1": "1"})
     page = review.page("mark", learner="ann", assignment="00")
     assert "80 of 100" in page and "is worth 20 of 100" in page
-    assert grade().canvas() == {"ann": "80.00"}
+    assert grade().column() == {"ann": "80"}
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -77,21 +86,20 @@ def test_a_new_maximum_keeps_each_share_and_the_meaning_of_each_line(grade, seed
     )
 
 
-def test_a_lower_maximum_waits_for_consent(grade):
-    grade(FILES, policy=HUNDRED)
-    done = grade(policy=HUNDRED.replace("100", "10"))
-    assert done.canvas() == {} and "from 60 of 100 to 6 of 10 (term.toml: points changed)" in done.printed
-    assert grade(lines="bob,00,,,,,,,,6\n").canvas() == {"bob": "6.00"}
+def test_a_mark_that_falls_with_the_maximum_needs_a_choice(grade):
+    grade(FILES, policy=HUNDRED, listed=gradebook())
+    listed = gradebook(10, ann=100, bob=60)
+    done = grade(policy=HUNDRED.replace("100", "10"), listed=listed)
+    assert (done.canvas(), done.status) == ({}, 1)
+    assert "60 of 100 -> 6 of 10: term.toml: points changed" in done.printed
+    assert grade(lines="bob,00,,,,,,,,6\n", listed=listed).canvas() == {"2": "6.00"}
 
 
-def test_the_advice_for_keeping_a_mark_from_the_lms_gives_that_mark(grade):
-    listed = "Student,ID,SIS Login ID,00 Start here (7)\nPoints Possible,,,100\nbob,2,bob,87.33\n"
-    policy = HUNDRED + 'canvas_column = "00 Start here"\n'
-    printed = grade({f"bob/{FIRST}": PARTLY}, policy=policy, listed=listed).printed
-    added = re.search(r"to keep it, add (\S+) points", printed)[1]
-    done = grade(lines=f"bob,00,{added}\n")
-    assert (done.status, done.points) == (0, {"bob": 87.33})
-    assert "of 5 for 00 is +27.33 of 100" in done.printed
+def test_a_kept_mark_from_the_lms_is_in_the_assignments_points(grade):
+    out = grade(FILES, policy=HUNDRED).out
+    Review(out).export(gradebook(ann=100, bob=87.33), {"bob": "keep"})
+    done = grade()
+    assert (done.status, done.points) == (0, {"ann": 100, "bob": 87.33})
 
 
 def test_without_weights_the_maxima_weigh_the_total(grade):

@@ -3,23 +3,24 @@
 The names are invented, and the answers are model-written.
 """
 
+import codecs
 import csv
 import io
 import json
 import random
-import unicodedata
 
 import openpyxl
 import pytest
 from openpyxl.styles import Font
 
 from labsupport import formats
-from labsupport.environment import requirements
-from labsupport.errors import LearnerError, SetupError
+from labsupport.errors import LearnerError
 from labsupport.grading import journal
 from labsupport.grading.intake import instructor, roster, spreadsheets, table_text, workbooks
+from labsupport.grading.intake.changes_table import ChangesTable
+from labsupport.grading.policy.rules import Policy
 from labsupport.grading.term import class_lists
-from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, run, zipped
+from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, zipped
 
 NAMES = {
     "cp1254": ["Ayşe Yılmaz", "Çağrı Doğan", "İbrahim Şahin", "Gülşen Aydın", "Barış Öztürk", "Işıl Güneş"],
@@ -44,26 +45,32 @@ def save_exam(out, names, encoding):
     (out / "changes.csv").write_bytes(changes.encode(encoding))
 
 
-def as_format_6(out):
+def as_format(out, old):
     path = out / journal.FILE_NAME
-    now, then = (json.dumps([journal.FORMAT, number]) for number in (formats.RESULTS.current, 6))
+    now, then = (json.dumps([journal.FORMAT, number]) for number in (formats.RESULTS.current, old))
     path.write_text(path.read_text().replace(now, then))
+
+
+def as_format_6(out):
+    as_format(out, 6)
     for manifest in out.glob("record/downloads/*/download.json"):
         stored = json.loads(manifest.read_text())
         del stored["is_recent"]
         manifest.write_text(json.dumps(stored))
 
 
-@pytest.mark.parametrize("encoding", NAMES)
-def test_a_table_in_a_code_page_keeps_its_names_and_the_encoding_is_named(grade, tmp_path, encoding):
-    save_exam(tmp_path / "out", NAMES[encoding], encoding)
-    done = grade()
-    assert done.points == dict.fromkeys(NAMES[encoding], 31)
-    named = [one.partition(" was read in the encoding ")[0] for one in done.results.warnings if encoding in one]
-    assert sorted(named) == ["changes.csv", "class.csv", "marks.csv"]
-    assert all(any(name in one for name in NAMES[encoding]) for one in done.results.warnings if encoding in one)
-    [stored] = (tmp_path / "out" / "record/classes").iterdir()
-    assert NAMES[encoding][0] in stored.read_text("utf-8")
+@pytest.mark.parametrize("name", ["class.csv", "marks.csv", "changes.csv"])
+@pytest.mark.parametrize("encoding", [*NAMES, "mac_roman"])
+def test_a_table_in_a_code_page_is_refused_with_the_cause_and_the_remedy(grade, tmp_path, encoding, name):
+    out = tmp_path / "out"
+    names = NAMES.get(encoding, NAMES["cp1252"])
+    save_exam(out, names, "utf-8")
+    text = (out / name).read_text("utf-8")
+    (out / name).write_bytes(text.encode(encoding))
+    with pytest.raises(LearnerError, match=rf'(?s){name} is not in UTF-8 \(line 2\).*code page.*"CSV UTF-8".*\.xlsx'):
+        grade()
+    (out / name).write_bytes(text.encode("utf-8-sig"))
+    assert grade().points == dict.fromkeys(names, 31)
 
 
 @pytest.mark.parametrize("seed", range(30))
@@ -73,62 +80,13 @@ def test_unicode_is_read_exactly_whatever_it_holds(tmp_path, seed):
     encoding = draw.choice(["utf-8", "utf-8-sig", "utf-16"])
     letters += "\x1b\x07" * 20 if encoding != "utf-16" else ""
     text = "learner\r\n" + "".join(draw.choices(letters, k=draw.choice([1, 5, 200])))
-    decoded = table_text.decoded(tmp_path, text.encode(encoding))
-    assert (decoded.text, table_text.note(tmp_path, decoded)) == (text, [])
+    assert table_text.decoded(tmp_path, text.encode(encoding)) == text
 
 
-@pytest.mark.parametrize("name", [*NAMES["cp1252"][:2], "Jürgen Weiß", "Søren Åberg", "Adán Porcel"])
-def test_a_class_list_from_excel_for_mac_is_refused(grade, tmp_path, name):
-    path = tmp_path / "list.csv"
-    path.write_bytes(table("learner", [["Ana María Ruiz"], ["Ana Ruiz"], [name]]).encode("mac_roman"))
-    with pytest.raises(LearnerError, match=r"list\.csv seems to be in Mac Roman"):
-        grade({f"{name}/{FIRST}": RIGHT}, "--class", str(path))
-
-
-@pytest.mark.parametrize("place", ["", "week.zip"])
-@pytest.mark.parametrize(
-    ("name", "encoding"),
-    [("Giosuè Ricci", "cp1252"), ("Niccolò Fabbri", "cp1252"), ("Jan Kučera", "cp1250"), ("王小 明华", "gb18030")],
-)
-def test_a_first_class_list_is_read_as_the_submissions_spell_its_names(tmp_path, name, encoding, place):
-    path = tmp_path / "list.csv"
-    path.write_bytes(table("learner", [[name], ["Jane Doe"]]).encode(encoding))
-    files = {f"{unicodedata.normalize('NFD', name)}/{FIRST}": RIGHT, f"Jane Doe/{FIRST}": RIGHT}
-    done = run(tmp_path, {place: zipped(files)} if place else files, "--class", str(path), place=place)
-    assert done.points == {name: 5, "Jane Doe": 5}
-
-
-def test_a_decision_does_not_lapse_when_excel_for_mac_saves_it(grade, tmp_path):
-    save_exam(tmp_path / "out", ["José Muñoz", "Ana García"], "utf-8")
-    grade()
-    (tmp_path / "out/changes.csv").write_bytes("learner,lesson,points\nAna García,exam,1\n".encode("mac_roman"))
-    with pytest.raises(LearnerError, match="Mac Roman"):
-        grade()
-
-
-@pytest.mark.parametrize(
-    "cell", ["Sean O’Brien", "Miloš Novak", "It’s fine", "Good—but “slow”…", "5 € – ok", "É função"]
-)
-def test_a_table_from_windows_is_not_taken_for_mac_roman(tmp_path, cell):
-    text = table("learner,comment", [["Jane Doe", cell]])
-    assert table_text.decoded(tmp_path, text.encode("cp1252"), table_text.Spellings(names="1 … 3")).text == text
-
-
-def test_a_table_in_mac_roman_is_still_read_as_an_earlier_release_recorded_it(tmp_path):
-    known = table_text.Spellings(names="Britt M¿ller")
-    assert table_text.decoded(tmp_path, "Britt Møller".encode("mac_roman"), known).text == known.names
-
-
-def test_an_accent_far_down_a_long_table_is_named(tmp_path):
-    text = "learner\n" + "Jane Doe\n" * 30_000 + "\n".join(NAMES["cp1254"] * 20)
-    assert "is misspelled" in table_text.note(tmp_path, table_text.decoded(tmp_path, text.encode("cp1254")))[0]
-
-
-def test_an_older_chardet_is_needed_only_for_a_code_page(tmp_path, monkeypatch):
-    monkeypatch.setattr(requirements, "installed_version", lambda requirement: "5.2.0")
-    assert table_text.decoded(tmp_path, "Zoë".encode()).text == "Zoë"
-    with pytest.raises(SetupError, match="chardet"):
-        table_text.decoded(tmp_path, "Zoë".encode("cp1252"))
+def test_an_accent_far_down_a_long_table_is_refused_with_its_line(tmp_path):
+    text = "learner\n" + "Jane Doe\n" * 30_000 + "José"
+    with pytest.raises(LearnerError, match="line 30002"):
+        table_text.decoded(tmp_path, text.encode("cp1252"))
 
 
 @pytest.mark.parametrize("encoding", ["cp1254", "cp1252"])
@@ -148,8 +106,8 @@ def test_the_tables_of_an_earlier_folder_keep_their_names(grade, tmp_path, encod
     marks = (out / "marks.csv").read_bytes()
 
     assert grade().points == grade().points == before == dict.fromkeys(as_read, 31)
-    assert (out / "marks.csv").read_bytes() == marks
-    save_exam(out, [*NAMES[encoding], "Jo Roe"], encoding)
+    assert [path.read_bytes() for path in out.glob("backups/*/marks.csv")] == [marks]
+    save_exam(out, [*as_read, "Jo Roe"], "utf-8")
     assert grade().points == dict.fromkeys([*as_read, "Jo Roe"], 31)
 
 
@@ -161,46 +119,53 @@ def test_decisions_follow_a_garbled_class_list_although_the_submissions_spell_th
     grade(files, listed=table("learner,id", [[name, f"1000{number}"] for number, name in enumerate(as_read)]))
     changes = table("learner,lesson,points", [[name, "00", -1] for name in names])
     (tmp_path / "out/changes.csv").write_bytes(changes.encode(encoding))
+    as_format(tmp_path / "out", 7)
     assert grade().points == dict.fromkeys(as_read, 4)
 
 
-@pytest.mark.parametrize("encoding", ["cp1254", "utf-8"])
-def test_a_mark_stays_with_its_answer_when_a_garbled_name_is_corrected(grade, tmp_path, encoding):
+def test_a_mark_stays_with_its_answer_when_a_garbled_name_is_corrected(grade, tmp_path):
     name = NAMES["cp1254"][0]
     garbled = name.encode("cp1254").decode("cp1252")
     path = tmp_path / "out/changes.csv"
     grade({f"10001/{FIRST}": PARTLY}, listed=table("learner,id", [[garbled, "10001"]]))
-    path.write_bytes(table("learner,lesson,mark", [[name, "00.1", 1]]).encode("cp1254"))
+    path.write_text(table("learner,lesson,mark", [[garbled, "00.1", 1]]), "utf-8")
     assert grade().points == {garbled: 4}
-    assert not grade({f"10001/{FIRST}": notebook(first_answer="ANOTHER_WRONG_ANSWER")}).points
-    path.write_bytes(table("learner,lesson,mark", [[name, "00.1", 1]]).encode(encoding))
-    assert not grade(listed=table("learner,id", [[name, "10001"]])).points
-    assert not grade().points
-    path.write_bytes(table("learner,lesson,mark", [["10001", "00.1", 1.5]]).encode(encoding))
-    assert grade().points == {name: 4.5}
+    grade({f"10001/{FIRST}": notebook(first_answer="ANOTHER_WRONG_ANSWER")})
+    for learner, mark in [(name, 1), ("10001", 1.5)]:
+        path.write_text(table("learner,lesson,mark", [[learner, "00.1", mark]]), "utf-8")
+        done = grade(listed=table("learner,id", [[name, "10001"]]))
+        assert (done.points, done.results.learners[0].papers[0].label) == ({name: 3 + mark}, "v1")
 
 
-@pytest.mark.parametrize(("column", "value"), [("points", 1), ("late", "yes")])
-def test_another_name_in_a_line_is_no_consent_to_a_lower_mark(tmp_path, column, value):
-    by_name, by_id = (f"learner,lesson,{column}\n{name},00,{value}\n" for name in ("Jane Doe", "10001"))
-    files = {f"Jane Doe/{FIRST}": RIGHT}
-    assert run(tmp_path, files, listed="learner,id\nJane Doe,10001\n", changes=by_name).points
-    (tmp_path / "out/term.toml").write_text('[assignments.00]\nexercises = ["00.1"]\n')
-    assert not run(tmp_path, {}).points
-    assert not run(tmp_path, {}, changes=by_id).points
-    assert not run(tmp_path, {}).points
-    assert run(tmp_path, {}, changes="learner,lesson,points\n10001,00,0.5\n").points
+@pytest.mark.parametrize("encoding", NAMES)
+def test_the_tables_of_format_7_are_converted_from_the_code_page_that_the_record_shows(grade, tmp_path, encoding):
+    out = tmp_path / "out"
+    names = NAMES[encoding]
+    save_exam(out, names, "utf-8")
+    grade()
+    saved = {
+        "marks.csv": table("learner,mark", [[name, 30] for name in names]),
+        "changes.csv": table("learner,lesson,points", [[names[0], "exam", 1]]),
+    }
+    for name, text in saved.items():
+        (out / name).write_bytes(text.encode(encoding))
+    as_format(out, 7)
+    assert grade().points == dict.fromkeys(names, 30) | {names[0]: 31}
+    assert {name: (out / name).read_bytes() for name in saved} == {
+        name: text.encode("utf-8-sig") for name, text in saved.items()
+    }
 
 
-@pytest.mark.parametrize("seed", range(12))
-def test_a_short_table_is_read_as_the_class_list_spells_its_names(grade, tmp_path, seed):
-    draw = random.Random(seed)
-    encoding = [*NAMES][seed % 4]
-    everybody = NAMES[encoding] + (["Inès Fournier", "Niccolò Fabbri", "Raúl Núñez"] if encoding == "cp1252" else [])
-    name = draw.choice(everybody[-3:])
-    save_exam(tmp_path / "out", [name], encoding)
-    (tmp_path / "out/class.csv").write_text(table("learner", [[one] for one in everybody]), "utf-8")
-    assert grade().points[name] == 31
+@pytest.mark.parametrize("comment", ["Très bien", "It’s “fine”—5 €…", "Größe\nüberall"])
+def test_a_comment_of_format_7_keeps_its_spelling(grade, tmp_path, comment):
+    text = f'learner,lesson,comment\r\nJane Doe,00,"{comment}"\r\n'
+    grade({f"Jane Doe/{FIRST}": RIGHT}, lines="")
+    path = tmp_path / "out/changes.csv"
+    path.write_bytes(text.encode())
+    grade()
+    path.write_bytes(text.encode("cp1252"))
+    as_format(tmp_path / "out", 7)
+    assert grade().results.learners[0].papers[0].comments == [comment]
 
 
 def test_a_line_in_another_encoding_is_refused_unless_an_earlier_release_has_read_it(grade, tmp_path):
@@ -210,17 +175,41 @@ def test_a_line_in_another_encoding_is_refused_unless_an_earlier_release_has_rea
     grade()
     mixed = table("learner,lesson,points", [[name, "exam", 1] for name in names[1:]]).encode()
     (out / "changes.csv").write_bytes(mixed + f"{names[0]},exam,1\r\n".encode("cp1252"))
-    with pytest.raises(LearnerError, match="nor text in one encoding"):
+    with pytest.raises(LearnerError, match=r"not in UTF-8 \(line 7\)"):
         grade()
     as_format_6(out)
     assert grade().points == dict.fromkeys(names, 31)
 
 
 def test_only_the_tables_for_people_have_a_byte_order_mark(grade):
-    done = grade({f"Zoë Müller_17_assignsubmission_file/{FIRST}": RIGHT}, listed="Student,ID\nZoë Müller,17\n")
+    done = grade({f"Zoë Müller/{FIRST}": RIGHT}, listed="Student,ID,SIS Login ID,Section\nZoë Müller,17,zoe,A\n")
     marked = {path.name for path in done.out.glob("*.csv") if path.read_bytes().startswith(b"\xef\xbb\xbf")}
-    assert {"grades.csv", "submissions.csv"} <= marked <= {"grades.csv", "submissions.csv", "history.csv"}
+    assert marked - {"history.csv"} == {"grades.csv", "submissions.csv", "changes.csv"}
     assert "Zoë Müller" in (done.out / "canvas_00.csv").read_text("utf-8")
+
+
+def test_a_table_that_is_written_for_editing_has_a_byte_order_mark(tmp_path):
+    (tmp_path / "changes.csv").write_text(instructor.HEADER)
+    edited = ChangesTable(tmp_path / "changes.csv", Policy()).edited({("Jane Doe", "00"): {"points": "1"}})
+    assert edited.startswith(codecs.BOM_UTF8)
+
+
+@pytest.mark.parametrize("separator", [",", ";"])
+@pytest.mark.parametrize("scope", ["60.10", "60.10 v1", "60.20"])
+def test_the_reviews_line_for_a_tenth_question_survives_a_spreadsheet(tmp_path, scope, separator):
+    def as_saved(cell):
+        try:
+            return f"{float(cell):g}".replace(".", "," if separator == ";" else ".")
+        except ValueError:
+            return cell
+
+    path = tmp_path / instructor.CHANGES
+    path.write_text(instructor.HEADER)
+    lines = {("ann", scope): {"comment": "tenth"}, ("ann", "60.1"): {"comment": "first"}}
+    rows = csv.reader(io.StringIO(ChangesTable(path, Policy()).edited(lines).decode("utf-8-sig")))
+    with path.open("w", encoding="utf-8-sig", newline="") as file:
+        csv.writer(file, delimiter=separator).writerows(map(as_saved, row) for row in rows)
+    assert ChangesTable(path, Policy()).lines == lines
 
 
 def save_workbook(path, rows, formatted=()):

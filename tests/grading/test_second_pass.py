@@ -9,6 +9,7 @@ from __future__ import annotations
 import csv
 import functools
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -18,8 +19,7 @@ from labsupport.grading.review import items
 from tests.grading import model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, SUMMARY, notebook, zipped
 from tests.grading.model_lms import displayed
-from tests.grading.review.serving import Review, fields
-from tests.grading.test_decisions import CANVAS
+from tests.grading.review.serving import Review
 from tests.grading.test_term import ANN, BOB
 
 pytestmark = pytest.mark.usefixtures("small_course")
@@ -71,12 +71,18 @@ def worksheet(number):
 
 def uploaded(done, name="week-01"):
     """Return the rows for Moodle by participant number, each as a dictionary."""
+    if not (done.out / f"moodle_{name}.csv").exists():
+        return {}
     header, *rows = done.rows(f"moodle_{name}.csv")
     return {int("".join(filter(str.isdigit, row[0]))): dict(zip(header, row, strict=True)) for row in rows}
 
 
 def marks(done, name="week-01"):
-    return {key: float(row.get("Grade") or row["Bewertung"]) for key, row in uploaded(done, name).items()}
+    return {key: round(float(row.get("Grade") or row["Bewertung"]), 2) for key, row in uploaded(done, name).items()}
+
+
+def unchosen(done):
+    return [row.learner for row in done.results.unchosen]
 
 
 @pytest.fixture
@@ -109,20 +115,16 @@ def test_the_second_pass_has_only_the_changed_rows_with_the_worksheets_times(num
     done = week(MISTAKES | RESUBMITTED, worksheet(number))
     assert marks(done) == {9: 5.3, 4: 5, 1: 2}
     assert "2026-12-30T02:03:00+01:00" in uploaded(done)[9].values()
-    assert list(done.results.open) == ["Wei Zhang (5)"] and not done.results.unresolved
-    assert "(waiting): Moodle has the mark 6" in done.printed
+    assert unchosen(done) == ["Wei Zhang (5)"] and not done.results.unresolved and not done.results.open
+    assert re.search(r"6[.,]00, typed in Moodle", done.printed)
     assert "several notebooks" not in done.printed  # The latest version counts, as the instructor expects.
 
 
-def test_one_click_keeps_a_mark_from_moodle_and_its_comment(week, grade):
+def test_one_choice_keeps_a_mark_from_moodle(week, grade):
     week(MISTAKES, worksheet(2), policy=POLICY, lines=PARTIAL_CREDIT)
     review = Review(week(MISTAKES | RESUBMITTED, worksheet(3)).out)
-    page = review.page("queue")
-    assert "Keep 6.00 from the LMS" in page
-    saved = review.post("keep", fields(page))
-    assert not items.queue(review.desk)
-    review.post("undo", {"undo": saved.undo})
-    review.post("keep", review.form("Wei Zhang (5)", "week-01"))
+    assert "Keep 6.00 as the final mark" in review.compare(worksheet(3))
+    assert not review.export(worksheet(3), {"Wei Zhang": "keep"}).unchosen and not items.queue(review.desk)
     done = grade()
     assert (done.points["Wei Zhang (5)"], done.status, set(marks(done))) == (6, 0, {9, 4, 1})
 
@@ -137,7 +139,7 @@ def test_a_worksheet_in_another_time_zone_raises_one_question(has_earlier_worksh
     review = Review(done.out)
     assert 'value="UTC-05:00"' in review.page("queue")
     review.post("deadline", {"assignment": "week-01", "key": "lms_time_zone", "value": "UTC-05:00"})
-    done = grade(None, "--accept")
+    done = grade(None, "--accept", listed=worksheet(5))
     assert not done.results.unresolved and uploaded(done)[5]["Last modified (grade)"] == "2026-12-29T20:06:00-05:00"
     assert [done.points[name] for name in ("Łukasz Żółć", "Zoë van der Berg", "Wei Zhang (2)")] == [5, 2, 7]
     assert done.points[JOSE] == (5.3 if has_earlier_worksheet else 4.95)
@@ -149,7 +151,7 @@ def test_groups_share_their_marks_and_the_ungrouped_learners_are_named(week, gra
     assert (marks(done), done.status) == ({10: 2, 12: 2, 11: 4, 14: 4, 18: 0, 16: 0, 13: 5, 17: 5, 15: 5}, 0)
     assert "are in no group" in done.printed and "Mia Absent; Łukasz Żółć; نور حداد" in done.printed
     done = grade(listed=worksheet(6).replace('"Team 2",,', '"Team 2",4.50,', 1))
-    assert list(done.results.open) == ["Wei Zhang (11)"]
+    assert unchosen(done) == ["Wei Zhang (11)"]
 
 
 def test_an_anonymous_week_joins_the_class_when_its_names_are_revealed(week, grade):
@@ -190,7 +192,7 @@ def test_a_deadline_that_was_postponed_in_moodle_costs_nothing_before_one_answer
         review.post("deadline", {"assignment": "week-01", "key": "due", "value": "soon"})
     review.post("deadline", {"assignment": "week-01", "key": key, "value": value})
     assert "Which deadline applies?" not in review.page("queue") and not items.queue(review.desk)
-    done = grade()
+    done = grade(listed=worksheet(8))
     assert ([marks(done)[number] for number in (9, 4, 1)], done.status) == (late_marks, 0)
 
 
@@ -235,8 +237,9 @@ def test_an_unchanged_mark_keeps_the_comment_of_an_earlier_release(grade):
     files = {lms.submit("ann"): PARTLY}
     lms.edit("ann", mark=3, comment=f"00.1 fail: {SUMMARY}<br>00.2 pass: {SUMMARY}".replace("<b>", "&lt;b&gt;"))
     lms.edit("bob", mark=0, comment="<br>".join(f"00.{one} not started: nothing was submitted" for one in (1, 2)))
-    assert grade(files, listed=lms.download()).moodle() == {}
-    assert grade(lines="ann,00,,,Good.").moodle("Feedback comments")["Participant 1"].startswith("Good.<br>\n00.1 0/2")
+    assert marks(grade(files, listed=lms.download()), "00") == {}
+    done = grade(lines="ann,00,,,Good.", listed=lms.download())
+    assert done.moodle("Feedback comments")["Participant 1"].startswith("Good.<br>\n00.1 0/2")
 
 
 @pytest.mark.parametrize("others", [[], ["bob"]])
@@ -248,35 +251,31 @@ def test_a_typed_comment_is_left_out_of_the_table_unless_another_row_needs_the_c
     lms.upload(done.out)
     comment = lms.grades["ann"].comment
     assert lms.mark("ann") == 5 and " ".join(displayed(comment).split()).startswith("Read this & n < 5.")
-    assert (comment != typed) == ("not any link" in done.printed) == bool(others)
+    assert (comment != typed) == ("not its formatting" in done.printed) == bool(others)
 
 
 def test_a_file_that_arrives_after_the_upload_needs_a_fresh_worksheet(grade):
     lms = model_lms.Moodle(["ann", "bob"])
     lms.upload(grade({lms.submit("ann"): RIGHT}, listed=lms.download()).out)
-    assert "Moodle will skip the changed rows" in grade({f"bob/{FIRST}": RIGHT}).printed
+    assert "1 mark has not been exported" in grade({f"bob/{FIRST}": RIGHT}).printed
     done = grade(listed=lms.download())
     lms.upload(done.out)
     assert (done.moodle(), lms.mark("bob")) == ({"Participant 2": "5.00"}, 5)
 
 
 @pytest.mark.parametrize("line", ["ann,00.1,,,,,,,1", "ann,00,,,See me."])
-def test_a_decision_after_the_upload_is_named_until_a_fresh_worksheet_arrives(line, grade):
+def test_a_decision_after_the_upload_arrives_with_a_fresh_worksheet(line, grade):
     lms = model_lms.Moodle(["ann", "bob"])
     files = {lms.submit("ann"): PARTLY, lms.submit("bob"): RIGHT}
-    done = grade(files, listed=lms.download())
-    assert "will skip" not in done.printed
-    lms.upload(done.out)
-    assert "will skip" in grade(lines=line).printed
-    review = Review(done.out)
-    review.post("export", {})
-    assert f"out of date: ann ({4 if '00.1' in line else 3} of 5). " in review.page("export")
+    lms.upload(grade(files, listed=lms.download()).out)
+    assert "moodle_00.csv was deleted" in grade(lines=line).printed
+    assert "1 mark has not been exported" in grade().printed
     done = grade(listed=lms.download())
-    assert list(done.moodle()) == ["Participant 1"] and "will skip" not in str(done.results.warnings)
+    assert list(done.moodle()) == ["Participant 1"]
     lms.upload(done.out)
     assert lms.mark("ann") == 4 or lms.grades["ann"].comment.startswith("See me.")
-    assert grade(listed=lms.download()).moodle() == {}
-    assert "will skip" not in str(grade(lines="ann,00.1,,,,,,,2\nbob,00,,,Good.").results.warnings)
+    assert marks(grade(listed=lms.download()), "00") == {}
+    assert not grade().results.reminders
 
 
 @pytest.mark.parametrize(
@@ -290,42 +289,45 @@ def test_a_mark_from_moodle_is_kept_and_explained_with_another_maximum(maximum, 
     assert lms.mark("ann") == maximum * 3 / 5
     assert lms.grades["ann"].comment.startswith("00.1 0/2 · 00.2 3/3 · total 3/5, scaled to the maximum<br>")
     lms.edit("ann", mark=typed)
-    review = Review(grade(listed=lms.download(), lines=lines).out)
-    review.post("keep", review.form("ann"))
+    Review(grade(lines=lines).out).export(lms.download(), {"ann": "keep"})
     done = grade()
     lms.upload(done.out)
     assert (done.status, done.points, lms.mark("ann")) == (0, {"ann": typed}, typed)
-    assert f"total {round(typed * 5 / maximum, 2):g}/5, scaled" in lms.grades["ann"].comment
+    assert f"{typed:g}" in lms.grades["ann"].comment
 
 
-def test_a_mark_that_moodle_skipped_is_named_last_until_it_arrives(grade):
+def test_a_mark_that_moodle_skipped_is_written_again_until_it_arrives(grade):
     lms = model_lms.Moodle(["ann", "bob"])
     out = grade({lms.submit("ann"): RIGHT, lms.submit("bob"): RIGHT}, listed=lms.download()).out
     lms.edit("ann", comment="See me.")
     lms.upload(out)
-    reminder = "1 mark is not yet in Moodle, according to its worksheet: ann. After your review, upload moodle_00.csv."
-    assert grade(listed=lms.download()).printed.splitlines()[-1] == reminder
+    done = grade(listed=lms.download())
+    assert done.moodle() == {"Participant 1": "5.00"} and "moodle_00.csv: Upload it (1 row)" in done.printed
     lms.upload(out)
-    assert "not yet in Moodle" not in grade(listed=lms.download()).printed
+    assert "Moodle already has every decided mark." in grade(listed=lms.download()).printed
 
 
-def test_a_kept_mark_waits_if_the_penalty_that_it_made_up_for_ends(grade):
+def test_a_kept_mark_is_questioned_if_the_penalty_that_it_made_up_for_ends(grade):
     lms = model_lms.Canvas({"bob": ("b", "")}, {"00": 5})
     lms.edit("bob", 2.5)
     policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.00]\ndue = "2020-01-01"\n'
     done = grade({f"bob/{FIRST}": PARTLY}, "--submitted", "2020-01-02 12:00", policy=policy, listed=lms.download())
-    review = Review(done.out)
-    review.post("keep", review.form("bob"))
+    Review(done.out).export(lms.download(), {"bob": "keep"})
     assert grade().points == {"bob": 2.5}
     done = grade(policy=policy.replace("01-01", "01-03"), listed=lms.download())
-    assert done.canvas() == {} and "earn more than when you added 1 points" in done.printed
-    assert grade(lines="bob,00,0").canvas() == {"1": "3.00"}
+    assert done.canvas() == {} and "when the work earned 1.5. It now earns 3" in done.printed
+    review = Review(done.out)
+    review.decide("bob", {"choice": "drop-0"})
+    review.export(lms.download(), {"bob": "replace"})
+    assert done.canvas() == {"1": "3.00"}
 
 
-def test_a_bonus_does_not_wait_when_a_penalty_ends(grade):
+def test_added_points_are_questioned_once_when_a_penalty_ends(grade):
     policy = 'time_zone = "UTC"\nlate_percent = 50\n[assignments.00]\ndue = "2020-01-01"\n'
     grade({f"bob/{FIRST}": PARTLY}, "--submitted", "2020-01-02 12:00", policy=policy, lines="bob,00,1")
-    done = grade(policy=policy.replace("01-01", "01-03"))
+    assert grade(policy=policy.replace("01-01", "01-03")).points == {}
+    grade(None, "--reconfirm", "bob")
+    done = grade()
     assert (done.points, done.status) == ({"bob": 4}, 0)
 
 
@@ -338,26 +340,30 @@ def test_a_decision_on_a_renamed_assignment_asks_for_the_new_name(grade):
     assert (done.points, done.status) == ({"bob": 4}, 0)
 
 
-def test_a_mark_that_was_set_back_to_an_earlier_export_waits(grade):
+def test_a_mark_that_was_set_back_to_an_earlier_export_counts_as_typed(grade):
     lms = model_lms.Moodle(["ann"])
     grade({lms.submit("ann"): PARTLY}, listed=lms.download())
-    lms.upload(grade(lines="ann,00.1,,,,,,,1").out)
+    lms.upload(grade(lines="ann,00.1,,,,,,,1", listed=lms.download()).out)
     lms.edit("ann", mark=3)
-    assert "Moodle has 3.00 for 00, which 4 of 5 would overwrite" in grade(listed=lms.download()).printed
+    done = grade(listed=lms.download())
+    assert "3.00, typed in Moodle" in done.printed and marks(done, "00") == {}
 
 
 def test_a_mark_returns_to_canvas_after_another_may_have_been_imported(grade):
-    assert grade({BOB: PARTLY}, listed=f"{CANVAS}bob,2,b,3").canvas() == {}
-    assert grade(lines="bob,00,1").canvas() == {"2": "4.00"}
-    assert grade(lines="bob,00,0", imported=None).canvas() == {"2": "3.00"}
+    listed = "Student,ID,SIS Login ID,Lesson 00 (7)\nbob,2,b,3"
+    assert grade({BOB: PARTLY}, listed=listed).canvas() == {}
+    assert grade(lines="bob,00,1", listed=listed).canvas() == {"2": "4.00"}
+    done = grade(lines="bob,00,0", listed=listed)
+    assert (done.canvas(), done.status) == ({}, 1) and "the last file had 4" in done.printed
+    assert grade(None, "--accept", listed=listed).canvas() == {"2": "3.00"}
 
 
 def test_a_kept_mark_is_not_rounded_to_the_graders_points(grade):
     lms = model_lms.Canvas({"bob": ("b", "")}, {"00": 100})
     lms.edit("bob", 77.77)
     review = Review(grade({lms.submit("bob"): RIGHT}, "--scale", listed=lms.download(), lines="bob,00,-9").out)
-    review.post("keep", review.form("bob"))
-    done = grade()
+    review.export(lms.download(), {"bob": "keep"})
+    done = grade(listed=lms.download())
     assert (done.points, done.canvas(), done.status) == ({"bob": 3.89}, {}, 0)
 
 
@@ -366,6 +372,5 @@ def test_a_term_total_that_was_entered_in_canvas_stays(grade):
     grade({"ann_1_21_b.ipynb": RIGHT_SECOND, "bob_2_22_b.ipynb": RIGHT_SECOND})
     listed = "Student,ID,SIS Login ID,Term total (9)\nann,1,a,100\nbob,2,b,90"
     done = grade(listed=listed)
-    assert done.canvas("canvas_term.csv") == {} and "term total that was entered in Canvas: bob" in done.printed
-    grade(None, "--accept", "bob")
-    assert grade().canvas("canvas_term.csv") == {"2": "86.67"}
+    assert done.canvas("canvas_term.csv") == {} and "90, typed in Canvas" in done.printed
+    assert grade(None, "--accept", "bob", listed=listed).canvas("canvas_term.csv") == {"2": "86.67"}

@@ -21,12 +21,12 @@ RARE_BUG = notebook(first_answer="RARE_BUG")
 
 def test_one_setting_decides_the_marks_without_judging_again(grade, monkeypatch):
     done = grade({ANN: RARE_BUG, BOB: PARTLY})
-    assert done.canvas() == {"2": "3.00"} and f"fails with the class's seed ({SUMMARY})" in done.printed
+    assert done.points == {"bob": 3} and f"fails with the class's seed ({SUMMARY})" in done.printed
     monkeypatch.delattr(downloads, "_judgment")
     policy = "seed_failures = '{}'\n[assignments.00]"
-    assert grade(policy=policy.format("fail")).canvas() == {"1": "3.00", "2": "3.00"}
-    assert grade(policy=policy.format("pass")).canvas() == {"1": "5.00", "2": "3.00"}
-    assert "to 3 of 5 (term.toml: seed_failures changed)" in grade(policy=policy.format("fail")).printed
+    assert grade(policy=policy.format("fail")).points == {"ann": 3, "bob": 3}
+    assert grade(policy=policy.format("pass")).points == {"ann": 5, "bob": 3}
+    assert "-> 3 of 5: term.toml: seed_failures changed" in grade(policy=policy.format("fail")).printed
     assert grade(policy=policy.format("review"), lines="ann,00.1,,,,,,,2").points == {"ann": 5, "bob": 3}
     with pytest.raises(LearnerError, match='"review" or "pass" or "fail"'):
         grade(policy=policy.format("yes"))
@@ -35,7 +35,7 @@ def test_one_setting_decides_the_marks_without_judging_again(grade, monkeypatch)
 def test_a_verdict_of_an_earlier_release_stays_final(grade):
     journal = grade({ANN: RARE_BUG}).out / "journal.jsonl"
     journal.write_text(journal.read_text().replace(', "passes_default_seed": true', ""))
-    assert grade().canvas() == {"1": "3.00"}
+    assert grade().points == {"ann": 3}
 
 
 def test_another_failed_attempt_does_not_hide_the_pass():

@@ -12,7 +12,6 @@ import pytest
 from labsupport.errors import LearnerError
 from labsupport.grading.intake import instructor, roster
 from labsupport.grading.intake.instructor import Adjustment
-from labsupport.grading.intake.submissions import Owner
 from tests.grading.downloads import zipped
 
 CLASS = [["learner", "id"], ["Müller, Zoë", 17], ["Ben O’Neill", 18]]
@@ -43,7 +42,7 @@ def workbook(*sheets: list[list]) -> bytes:
 FORMS: dict[str, Callable[[list[list]], bytes]] = {
     **{
         encoding: lambda rows, encoding=encoding: text(rows).encode(encoding)
-        for encoding in ("utf-8", "utf-8-sig", "cp1252", "utf-16", "utf-16-le", "utf-16-be", "utf-32")
+        for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32")
     },
     "semicolons": lambda rows: text(rows, delimiter=";").replace(".", ",").encode(),
     "tabs": lambda rows: text(rows, delimiter="\t").encode("utf-16"),
@@ -71,8 +70,10 @@ def test_every_file_format_of_a_class_list_gives_the_same_learners(form, tmp_pat
 def test_every_file_format_of_the_changes_gives_the_same_adjustments(form, tmp_path):
     (tmp_path / ("changes.xlsx" if form == "workbook" else "changes.csv")).write_bytes(FORMS[form](CHANGES))
     changes = instructor.read_changes(tmp_path)
-    assert changes.of(Owner("Zoë Müller"), "01.1") == Adjustment(-0.5, None, CHANGES[1][4])
-    assert changes.of(Owner("Zoë Müller"), "02") == Adjustment(late=True)
+    assert changes.lines == {
+        ("Zoë Müller", "01.1"): Adjustment(-0.5, None, CHANGES[1][4]),
+        ("Zoë Müller", "02"): Adjustment(late=True),
+    }
 
 
 @pytest.mark.parametrize(
@@ -104,7 +105,8 @@ def test_a_typed_class_list_is_understood(content, name, number, tmp_path):
         (b'learner,id\n"Jane Doe,7\nJo Roe,8\n', "line 2 has a quotation mark that is not closed"),
         (b"learner,id\nJane Doe,7\nJo Roe,7\n", "lines 2 and 3 give the ID 7"),
         (b"learner,id\nJane Doe,1.23E+11\n", "has lost digits"),
-        ("learner\nZoë\n".encode("utf-8-sig") + "René\n".encode("cp1252"), "nor text in one encoding"),
+        ("learner\nZoë\n".encode("utf-8-sig") + "René\n".encode("cp1252"), "is not in UTF-8 .line 3"),
+        (text(CLASS).encode("cp1252"), "CSV UTF-8"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1", "is an .xls workbook"),
         (zipped({"content.xml": b""}), "is not an .xlsx workbook"),
         (workbook(CLASS, CLASS), "a table on several sheets"),
@@ -123,13 +125,14 @@ def test_a_class_list_that_cannot_be_read_names_the_cause(data, cause, tmp_path)
         ("ann,12,1,,good work, but see me on Monday", "12", Adjustment(1, None, "good work, but see me on Monday")),
         ("ann,Lesson 1,−1.5", "01", Adjustment(-1.5)),
         ("ann,00_start_here,+ 2", "00", Adjustment(2)),
-        ("ann,12.10,0", "12.1", Adjustment(confirmed=True)),
+        ("ann,12.10,0", "12.10", Adjustment(confirmed=True)),
+        ("ann,12.01,0", "12.1", Adjustment(confirmed=True)),
         ("ann,12.0,0,no", "12", Adjustment(late=False)),
     ],
 )
 def test_a_typed_change_is_understood(line, scope, change, tmp_path):
     (tmp_path / "changes.csv").write_text(f"{instructor.HEADER}{line}\n", "utf-8")
-    assert instructor.read_changes(tmp_path).of(Owner("ann"), scope) == change
+    assert instructor.read_changes(tmp_path).lines == {("ann", scope): change}
 
 
 @pytest.mark.parametrize(

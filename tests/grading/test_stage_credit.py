@@ -57,10 +57,11 @@ def test_a_verdict_without_stages_keeps_its_credit_until_a_regrade_is_accepted(g
     journal.write_text(journal.read_text().replace(', "stages": []', ""))
     monkeypatch.setattr(downloads, "COURSE", "updated")
     judged_as(lambda exercise: Judgment(failure(exercise, 1)))
-    assert grade().canvas() == {"1": "3.75"}
-    [learner] = grade({}, "--regrade").results.learners
-    assert learner.papers[0].held
-    assert grade(policy="accept_changes = true\npartial = true\n[assignments.00]").canvas() == {"1": "1.00"}
+    listed = "Student,ID,SIS Login ID,00 Start here (7)\nPoints Possible,,,5\nann,1,ann,{}\n"
+    assert grade(listed=listed.format("")).canvas() == {"1": "3.75"}
+    assert grade({}, "--regrade", listed=listed.format("3.75")).results.unchosen
+    accepting = "accept_changes = true\npartial = true\n[assignments.00]"
+    assert grade(policy=accepting, listed=listed.format("3.75")).canvas() == {"1": "1.00"}
 
 
 def test_a_stage_that_only_the_class_seed_fails_is_decided_like_a_whole_answer(grade, judged_as):
@@ -92,15 +93,16 @@ def test_the_review_marks_one_mistake_together_only_within_a_stage():
 
 
 @pytest.mark.parametrize("kind", ["basics", "hardening"])
-def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path, judged_as, monkeypatch, kind):
+def test_new_weights_change_no_stored_mark_until_a_regrade(tmp_path, judged_as, monkeypatch, kind):
     def exported(*flags):
         done = downloads.run(tmp_path, {}, *flags, place=None, modules=test_formats.MODULES)
-        return done.canvas("canvas_week-02.csv").get("102"), done.results.learners[1].papers[1]
+        paper = done.results.learners[1].papers[1]
+        return f"{paper.exported_points:.2f}", paper
 
     test_formats.old_term(6, tmp_path)  # Release 1.4.0 gave Ben two stages of 12.1.
     monkeypatch.setitem(WEIGHTS, kind, 500)
     mark, paper = exported()
-    assert mark == "1.90" and not paper.held
+    assert mark == "1.90" and paper.is_final
 
     stored = paper.marks[0].verdict
     stages = catalogue.find("12.1")._staircase.results((), Outcome.FAIL)
@@ -110,11 +112,7 @@ def test_new_weights_change_no_stored_mark_until_a_regrade_is_accepted(tmp_path,
     new = f"{paper.marks[0].exercise.points * verdict.credit:.2f}"
     assert new != "1.90"
     for flags in (["--regrade"], []):
-        mark, paper = exported(*flags)
-        assert bool(paper.held) == (mark != new) == (float(new) < 1.9)  # Only a lower mark waits for consent.
-    policy = tmp_path / "out" / "term.toml"
-    policy.write_text(f"accept_changes = true\n{policy.read_text('utf-8')}", "utf-8")
-    assert exported()[0] == new
+        assert exported(*flags)[0] == new
 
 
 @pytest.mark.parametrize(("step", "done", "is_shown"), [(-1, 1, True), (1, 1, False), (-1, 2, False)])
@@ -124,9 +122,9 @@ def test_the_review_points_out_a_complete_answer_that_stops_early(grade, judged_
     cell = next(cell for cell in notebook["cells"] if cell["id"] == "x-00-2")
     cell["source"] = climbing.steps(catalogue.find("00.2"))[step]
     graded = grade({ANN: json.dumps(notebook).encode()}, "--partial")
-    assert graded.status == 0 and float(graded.canvas()["1"]) > 0
+    assert graded.status == 0 and graded.points["ann"] > 0
     review = Review(graded.out)
     for page in ("queue", "exercises", "exercise", "mark"):
         assert ("looks complete" in review.page(page, learner="ann", assignment="00", exercise="00.2")) == is_shown
-    review.decide("ann", {"mark-00.2": "2"})
+    review.decide("ann", {"mark-00.2 v1": "2"})
     assert "looks complete" not in review.page("queue")

@@ -9,9 +9,10 @@ import jinja2
 import pytest
 
 from labsupport.environment import ROOT
+from labsupport.grading import record_paths
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.intake import reader
-from labsupport.grading.reports import pages, stamps
+from labsupport.grading.reports import pages
 from labsupport.lessons import catalogue
 from tests.grading import downloads
 
@@ -83,5 +84,5 @@ def test_the_reports_that_a_run_keeps_equal_those_that_it_would_write(grade, mon
     ]
     for change in rng.sample(changes, len(changes)):
         kept = reports(change())
-        (out / stamps.FILE_NAME).unlink()
+        (out / record_paths.STAMPS).unlink()
         assert reports(grade()) == kept

@@ -8,8 +8,10 @@ import shutil
 import pytest
 
 from labsupport.errors import LearnerError
+from labsupport.grading.reports.moodle import ZERO
 from tests.grading import crashes, downloads
 from tests.grading.downloads import FIRST, HEADER, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook, run, zipped
+from tests.grading.review.serving import Review
 from tests.grading.test_formats import contents, old_folder
 from tests.grading.test_lms_exports import CANVAS_TWO, gradebook
 
@@ -22,6 +24,7 @@ NEW_PAIR = "learner,id,group\nann,1,A\nbob,2,\ncyd,3,A\n"
 EARLY = "Lab_bob_attempt_2020-01-01-09-00-00_a.ipynb"
 DAILY = 'time_zone = "Europe/Berlin"\nlate_percent_per_day = 10\n[assignments.00]\ndue = "2020-01-10 12:00"\n'
 WORKSHEET = "Identifier,Full name,Status,Group,Grade,Maximum Grade,Last modified (submission),Last modified (grade)\n"
+GRADEBOOK = "Student,ID,SIS Login ID\nann,1,ann\nbob,2,bob\n"
 
 
 def moodle(name, number):
@@ -36,29 +39,30 @@ def test_a_late_file_is_the_only_one_judged_and_keeps_the_other_marks(listed, gr
     grade({ANN: PARTLY}, "--late-percent", "20", listed=listed)
     monkeypatch.setattr(downloads, "OUTCOMES", {})  # Judging Ann's file again would now raise her mark.
     done = grade({BOB_LATE: RIGHT})
-    assert (done.canvas(), done.status) == ({"1": "3.00", "2": "4.00"}, 0)
+    assert (done.column(), done.status) == ({"ann": "3", "bob": "4"}, 0)
     assert [(one.learner, one.after) for one in done.results.changes] == [("bob", "4 of 5")]
     assert "No mark has changed." in grade().printed
 
 
 def test_options_persist_and_a_later_week_leaves_earlier_ones_alone(grade):
     grade({BOB_LATE: RIGHT}, "--late-percent", "20")
-    assert grade({BOB_LATE: RIGHT}, "--only", "00.1", "--learner", "bob").canvas() == {"2": "4.00"}
+    assert grade({BOB_LATE: RIGHT}, "--only", "00.1", "--learner", "bob").column() == {"bob": "4"}
     grade({BOB_LATE: RIGHT_SECOND}, "--late-percent", "50")
-    assert grade().rows("canvas.csv")[2][-2:] == ["4.00", "5.00"]
+    done = grade()
+    assert (done.column(), done.column("lesson 01")) == ({"bob": "4"}, {"bob": "5"})
 
 
 def test_a_missed_week_counts_without_a_class_list(grade):
     grade({ANN: RIGHT, BOB: RIGHT})
     done = grade({ANN: RIGHT_SECOND})
     assert done.column("of") == {"ann": "15", "bob": "15"}
-    assert done.canvas("canvas_term.csv") == {"1": "100.00", "2": "33.33"}
+    assert grade(listed=GRADEBOOK).canvas("canvas_term.csv") == {"1": "100.00", "2": "33.33"}
 
 
 def test_one_learner_who_works_ahead_causes_no_zeros(grade):
     grade({f"{name}/{FIRST}": RIGHT for name in "abcde"})
-    assert grade({f"a/{SECOND}": RIGHT_SECOND}).canvas("canvas_01.csv") == {"a": "10.00"}
-    assert len(grade(None, "--lesson", "01").canvas("canvas_01.csv")) == 5
+    assert grade({f"a/{SECOND}": RIGHT_SECOND}).column("lesson 01") == dict.fromkeys("bcde", "") | {"a": "10"}
+    assert grade(None, "--lesson", "01").column("lesson 01") == dict.fromkeys("bcde", "0") | {"a": "10"}
 
 
 def test_a_moved_results_folder_keeps_its_marks_and_its_permissions(grade, tmp_path):
@@ -68,7 +72,7 @@ def test_a_moved_results_folder_keeps_its_marks_and_its_permissions(grade, tmp_p
     for path in private:
         path.chmod(0o600)
     done = run(out.parent, {ANN: RIGHT}, "--partial")
-    assert done.canvas() == {"1": "5.00", "2": "0.00"}
+    assert done.column() == {"ann": "5", "bob": "0"}
     assert {path.stat().st_mode & 0o777 for path in private} == {0o600}
 
 
@@ -84,8 +88,9 @@ def test_a_growing_folder_is_stored_once_and_a_renamed_file_needs_replace(tmp_pa
 def test_a_wrong_download_can_be_removed_with_its_exports(tmp_path):
     run(tmp_path, {"a.zip": zipped({ANN: RIGHT})}, place="a.zip")
     run(tmp_path, {"b.zip": zipped({BOB: RIGHT_SECOND})}, place="b.zip")
+    assert run(tmp_path, {}, place=None, listed=GRADEBOOK).canvas("canvas_01.csv")["2"] == "10.00"
     done = run(tmp_path, {}, "--remove", str(tmp_path / "in" / "b.zip"), place=None)
-    assert (done.points, list(done.out.glob("*_01.*"))) == ({"ann": 5}, [])
+    assert (done.points, list(done.out.glob("*_01.*"))) == ({"ann": 5, "bob": 0}, [])
     assert "delete it in the LMS" in done.printed
 
 
@@ -134,33 +139,35 @@ def test_a_grader_that_is_killed_before_any_write_loses_nothing(start, tmp_path)
         assert outcome(run(tmp_path, {}, "--late-percent", "20")) == expected, state.name
 
 
-# ------------------------------------------------------------------------------------------------ waiting marks
+# ------------------------------------------------------------------------------------------------ lower and typed marks
 
 
-def test_a_lowered_mark_waits_even_if_the_learner_and_the_assignment_are_renamed(grade):
-    grade({"roebob_LATE_2_13_a.ipynb": RIGHT})
-    policy = "late_percent = 20\n[assignments.intro]\nexercises = ['00']"
-    done = grade(policy=policy, listed="learner,id\nBob Roe,2")
-    assert "5 of 5 -> 4 of 5 (waiting): term.toml: late_percent changed" in done.printed
-    assert (grade().status, done.canvas("canvas_intro.csv"), done.canvas()) == (1, {}, {})
-    assert grade(policy=f"accept_changes = true\n{policy}").canvas("canvas_intro.csv") == {"2": "4.00"}
+def test_a_lower_mark_needs_a_choice_even_if_the_learner_and_the_assignment_are_renamed(grade):
+    header = "Student,ID,SIS Login ID,Lesson 00 (7)\n"
+    grade({"roebob_LATE_2_13_a.ipynb": RIGHT}, listed=f'{header}"Roe, Bob",2,b,')
+    policy = "late_percent = 20\n[assignments.intro]\nexercises = ['00']\ncanvas_column = 'Lesson 00'"
+    listed = f'{header}"Smith, Bob",2,b,5.00'
+    done = grade(policy=policy, listed=listed)
+    assert "5 of 5 -> 4 of 5: term.toml: late_percent changed" in done.printed and "No: lower" in done.printed
+    assert (done.status, list(done.out.glob("canvas*"))) == (1, [])
+    assert grade(policy=f"accept_changes = true\n{policy}", listed=listed).canvas("canvas_intro.csv") == {"2": "4.00"}
 
 
 @pytest.mark.parametrize(("flags", "lines", "mark"), [(["--accept", "4103:00"], "", "3.00"), ([], "4103,00,1.5", None)])
 def test_a_mark_that_was_corrected_in_canvas_is_not_overwritten(flags, lines, mark, grade):
     done = grade(CANVAS_TWO | {"cedarlena_4103_9_a.ipynb": PARTLY}, listed=gradebook(cedar="4.50"))
     assert (done.status, list(done.canvas())) == (1, ["4101", "4102"])
-    assert "Canvas has 4.50" in done.printed and "add 1.5 points" in done.printed
-    grade(None, *flags, lines=lines)
-    done = grade()
+    assert "4.50, typed in Canvas" in done.printed
+    done = grade(None, *flags, lines=lines, listed=gradebook(cedar="4.50"))
     assert (done.canvas().get("4103"), done.status) == (mark, 0)
 
 
-def test_a_class_list_that_joins_two_spellings_keeps_the_exported_mark_on_record(grade):
+@pytest.mark.usefixtures("small_course")
+def test_a_class_list_that_joins_two_spellings_keeps_the_reported_mark_on_record(grade):
     grade({"roebob_2_13_a.ipynb": RIGHT})
     grade({"Bob Roe/a.ipynb": PARTLY})
     done = grade(None, "--remove", "roebob_2_13_a.ipynb", listed='learner,id\n"Roe, Bob",2')
-    assert "would drop from 5 of 5 to 3 of 5" in done.printed
+    assert [(one.before, one.after) for one in Review(done.out).export().fallen] == [("5", "3")]
 
 
 def test_the_graders_own_earlier_export_is_no_conflict(grade):
@@ -174,14 +181,27 @@ def test_the_graders_own_earlier_export_is_no_conflict(grade):
 
 @pytest.mark.parametrize("scope", ["00", "00.1", ""])
 @pytest.mark.parametrize("runs_between", [0, 1])
-def test_new_work_reopens_a_decision(scope, runs_between, grade):
+def test_better_work_raises_a_question_about_added_points(scope, runs_between, grade):
     grade({ANN: PARTLY})
     for _ in range(runs_between):
         assert grade({"ann_1_20_same.ipynb": PARTLY}, lines=f"ann,{scope},2,,marked").points == {"ann": 5}
     assert grade({ANN: RIGHT}, lines=f"ann,{scope},2,,reworded").points == {}
     grade(None, "--reconfirm", "ann:00")
     assert grade().points == {"ann": 7}
-    assert grade(None, "--accept", lines="").points == {"ann": 5}
+    assert grade(lines="").points == {"ann": 5}
+
+
+def test_points_for_all_assignments_raise_a_question_in_each_one_whose_work_has_improved(grade):
+    def undecided(done):
+        return [paper.lesson.name for _, paper in done.results.all_papers if paper.open]
+
+    second = ANN.replace(FIRST, SECOND).replace("_1_", "_1_9")
+    grade({ANN: PARTLY, second: notebook(SECOND, "WRONG_ANSWER")}, lines="ann,,2")
+    assert undecided(grade({ANN: RIGHT})) == ["00"]
+    assert undecided(grade({second: RIGHT_SECOND})) == ["00", "01"]
+    assert undecided(grade(None, "--reconfirm", "ann:00")) == ["01"]
+    assert undecided(grade()) == ["01"]
+    assert undecided(grade(None, "--reconfirm", "ann:01")) == []
 
 
 def test_points_for_an_unreadable_file_end_with_the_resubmission(grade):
@@ -226,7 +246,7 @@ def test_an_unknown_lesson_is_not_filed_under_another(grade):
 def test_a_partner_has_no_final_zero_until_the_policy_says_how_groups_work(groups, mark, grade):
     assert grade({ANN: RIGHT}, listed=PAIR).column() == {"ann": "5", "bob": "", "cyd": "0"}
     done = grade(policy=f"[assignments.00]\ngroups = {groups}")
-    assert done.canvas() == {"1": "5.00", "2": f"{mark}.00", "3": "0.00"}
+    assert done.column() == {"ann": "5", "bob": mark, "cyd": "0"}
 
 
 def test_new_groups_and_a_learner_who_has_left_change_no_earlier_mark(grade):
@@ -281,7 +301,7 @@ def test_the_time_comes_from_the_lms_or_the_instructor(name, flags, lines, mark,
 
 def test_a_stated_time_does_not_pass_to_a_resubmission(grade):
     assert grade({BOB_LATE: PARTLY}, policy=DAILY, lines="bob,00,,,,,,2020-01-10 13:00").points == {"bob": 2.7}
-    assert "depends on the time of submission" in grade({BOB_LATE: RIGHT}).printed
+    assert "with v2 in the column version" in grade({BOB_LATE: RIGHT}).printed
 
 
 def test_each_moodle_assignment_keeps_its_own_worksheet_and_times(grade):
@@ -291,32 +311,31 @@ def test_each_moodle_assignment_keeps_its_own_worksheet_and_times(grade):
 
     grade({moodle("ann", 1): PARTLY}, policy=DAILY, listed=sheet(1, 5, day=11))
     done = grade({moodle("ann", 3): RIGHT_SECOND}, listed=sheet(3, 10, day=20))
-    assert (done.moodle(), done.status) == ({"Participant 1": "2.70", "Participant 2": "0.00"}, 0)
+    assert (done.moodle(), done.status) == ({"Participant 1": "2.70", "Participant 2": ZERO}, 0)
     assert grade({moodle("ann", 1): RIGHT}).column()["ann"] == ""
     assert grade({moodle("ann", 1): RIGHT}, listed=sheet(1, 5, day=11)).column()["ann"] == ""
     done = grade({moodle("ann", 1): RIGHT}, listed=sheet(1, 5, day=12, mark="2.70"))
     assert done.moodle()["Participant 1"] == "4.00"
-    assert done.moodle(name="moodle_01.csv") == {"Participant 3": "10.00", "Participant 4": "0.00"}
-    assert "Moodle has 5.00" in grade(listed=sheet(1, 5, day=12, mark="5.00")).printed
+    assert done.moodle(name="moodle_01.csv") == {"Participant 3": "10.00", "Participant 4": ZERO}
+    assert "5.00, typed in Moodle" in grade(listed=sheet(1, 5, day=12, mark="5.00")).printed
 
 
 def test_nobody_gets_a_zero_before_their_deadline(grade):
-    assert grade({ANN: RIGHT}, listed=CLASS, policy=DAILY, lines="bob,00,,,,,2999-01-01").canvas() == {"1": "5.00"}
+    assert grade({ANN: RIGHT}, listed=GRADEBOOK, policy=DAILY, lines="bob,00,,,,,2999-01-01").canvas() == {"1": "5.00"}
 
 
 def test_milestones_of_one_lesson_are_separate_assignments(grade):
     policy = "[assignments.a]\nexercises = ['00.1']\n[assignments.b]\nexercises = ['00.2']"
     grade({ANN: PARTLY}, "--assignment", "a", policy=policy, lines="ann,a,1")
     done = grade({ANN: RIGHT}, "--assignment", "b")
-    assert (done.canvas("canvas_a.csv"), done.canvas("canvas_b.csv")) == ({"1": "1.00"}, {"1": "3.00"})
+    assert (done.column("lesson a"), done.column("lesson b")) == ({"ann": "1"}, {"ann": "3"})
 
 
 @pytest.mark.parametrize(("lines", "mark"), [("", "8.00"), ("bob,both,1\nbob,00,1", "10.00"), ("bob,01,EX", "9.00")])
 def test_an_assignment_of_two_lessons_has_one_mark(lines, mark, grade):
     policy = "[assignments.both]\nexercises = ['00', '01']\nlate_percent = 50"
-    assert grade({BOB: PARTLY, BOB_LATE: RIGHT_SECOND}, policy=policy, lines=lines).canvas("canvas_both.csv") == {
-        "2": mark
-    }
+    done = grade({BOB: PARTLY, BOB_LATE: RIGHT_SECOND}, policy=policy, lines=lines, listed=GRADEBOOK)
+    assert done.canvas("canvas_both.csv")["2"] == mark
 
 
 @pytest.mark.parametrize(
@@ -355,10 +374,11 @@ def test_the_time_of_a_late_lesson_leaves_the_rest_of_its_assignment_alone(grade
     assert done.points == {"bob": 14}
 
 
-def test_a_time_that_fits_several_versions_is_no_consent_to_a_lower_mark(grade):
+def test_a_changed_time_stays_with_its_version(grade):
     grade({BOB_LATE: PARTLY}, policy=DAILY, lines="bob,00,,,,,,2020-01-11 11:00")
     grade({BOB_LATE: RIGHT})
-    assert "would drop from 2.7 of 5 to 1 of 5" in grade(lines="bob,00,,,,,,2020-01-18 11:00").printed
+    done = grade(lines="bob,00,,,,,,2020-01-18 11:00")
+    assert done.column() == {"bob": ""} and "with v2 in the column version" in done.printed
 
 
 @pytest.mark.parametrize(("version", "mark"), [(0, "2.5"), (1, "")])
@@ -401,7 +421,7 @@ def test_a_late_file_counts_for_the_group_of_its_own_week(grade):
     grade({ANN: PARTLY}, listed=PAIR, policy="groups = true")
     grade({ANN: RIGHT_SECOND}, listed=NEW_PAIR)
     assert grade({ANN: RIGHT}).column() == {"ann": "5", "bob": "5", "cyd": "0"}
-    assert grade({ANN: PARTLY}, "--accept", listed=NEW_PAIR).column() == {"ann": "5", "bob": "0", "cyd": "5"}
+    assert grade({ANN: PARTLY}, listed=NEW_PAIR).column() == {"ann": "5", "bob": "0", "cyd": "5"}
 
 
 def test_a_growing_folder_keeps_the_groups_of_earlier_weeks(grade, tmp_path):
@@ -424,8 +444,8 @@ def test_a_mistyped_class_list_is_not_replaced_by_the_previous_one(grade):
         grade(policy='class_list = "../clas.csv"')
 
 
-def test_stacked_points_still_wait_after_the_mark_was_undecided(grade, monkeypatch):
+def test_added_points_are_still_questioned_after_the_mark_was_undecided(grade, monkeypatch):
     grade({BOB_LATE: PARTLY}, lines="bob,00,2")
     monkeypatch.setattr(downloads, "OUTCOMES", {})
     assert grade(None, "--learner", "bob", policy=DAILY).points == {}
-    assert "earn more than when you added" in grade(lines="bob,00,2,no").printed
+    assert "you added 2 points to 00 when the work earned 3" in grade(lines="bob,00,2,no").printed

@@ -26,7 +26,6 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.reports import pages
-from labsupport.grading.results import HoldReason
 from labsupport.node.verdict import Outcome, Verdict
 from tests.grading import crashes, downloads, model_lms
 from tests.grading.downloads import FIRST, SECOND, notebook, run, zipped
@@ -80,6 +79,15 @@ class File(NamedTuple):
         return whole[: 20 + self.number] if self.quality == "broken" else whole
 
 
+class Award(NamedTuple):
+    """Added points, the files and their points at that time, and the points above which the queue asks."""
+
+    points: float
+    seen: set
+    earned: float
+    limit: float
+
+
 @dataclasses.dataclass
 class Model:
     """The rules of docs/grading.md. A key is a learner and a lesson, and None is an undecided mark."""
@@ -89,7 +97,6 @@ class Model:
     added: dict = dataclasses.field(default_factory=dict)
     extended: set = dataclasses.field(default_factory=set)
     excused: set = dataclasses.field(default_factory=set)
-    exported: dict = dataclasses.field(default_factory=dict)
     listed: dict = dataclasses.field(default_factory=NAMES.copy)
     without_work: set = dataclasses.field(default_factory=set)
 
@@ -106,30 +113,32 @@ class Model:
         penalty = self.policy["late_percent"] + days * self.policy["late_percent_per_day"] if days > 0 else 0
         return POINTS[file.lesson].get(file.quality, 0) * (100 - penalty) / 100
 
+    def best(self, key):
+        return round(max((self.earned(file, key) for file in self.work(key)), default=0), 2)
+
+    def add(self, key, points):
+        self.added[key] = Award(points, self.work(key), self.best(key), self.best(key))
+
+    def is_doubtful(self, key):
+        unseen = self.work(key) - (self.added[key].seen if key in self.added else set())
+        return self.best(key) < POINTS[key[1]]["right"] and any(file.quality == "broken" for file in unseen)
+
+    def has_improved(self, key):
+        return key in self.added and self.added[key].points and self.best(key) > self.added[key].limit
+
     def mark(self, key):
         if key in self.excused:
             return "EX"
-        work = self.work(key)
-        best = max((self.earned(file, key) for file in work), default=0)
-        if key in self.added:
-            points, seen = self.added[key]
-            if work <= seen:
-                return round(max(0, best + points), 2)
-            if points:
-                return None
-        may_be_better = best < POINTS[key[1]]["right"] and any(file.quality == "broken" for file in work)
-        return None if may_be_better else round(best, 2)
+        if self.is_doubtful(key) or self.has_improved(key):
+            return None
+        return round(max(0, self.best(key) + self.added.get(key, [0])[0]), 2)
 
-    def export(self, accepted):
+    def marks(self):
+        for key, award in self.added.items():
+            if self.work(key) <= award.seen and self.best(key) <= award.earned:
+                self.added[key] = award._replace(limit=self.best(key))
         marks = {key: self.mark(key) for key in self.pairs()}
         self.without_work = {key for key in marks if not self.work(key)}
-        for key, mark in marks.items():
-            if mark in (None, "EX"):
-                continue
-            if mark < self.exported.get(key, 0) and key not in accepted:
-                marks[key] = None
-            else:
-                self.exported[key] = mark
         return marks
 
     def percent(self, marks, learner):
@@ -174,12 +183,11 @@ class Term(RuleBasedStateMachine):
         self.places = []
         self.marks = {}
         self.totals = {}
-        self.waiting = []
 
     def teardown(self):
         self.directory.cleanup()
 
-    def grade(self, new=None, *flags, place=None, touched=(), accepted=(), kill=None, listed=""):
+    def grade(self, new=None, *flags, place=None, touched=(), kill=None, listed=""):
         """Run the command, again if it is killed, and compare all its results with the model's."""
         lines = ["learner,lesson,points,due,comment", "ann,,,,moved to section B"]
         decided = set()
@@ -195,16 +203,10 @@ class Term(RuleBasedStateMachine):
             crashes.restore(state, self.out)
             done = run(self.folder, {}, *flags, place=place)
         marks = marks_in(done)
-        assert marks == self.model.export(accepted), done.printed
+        assert marks == self.model.marks(), done.printed
         unused = {lesson for _, lesson in decided - marks.keys()} & {lesson for _, lesson in marks}
         assert done.status == bool(None in marks.values() or unused), done.printed
         assert {file.name for file in self.model.files} == {row[2] for row in done.rows("submissions.csv")[1:]}
-        uploaded = {
-            (user(name), one): float(cell)
-            for one in NOTEBOOKS
-            for name, cell in done.canvas(f"canvas_{one}.csv").items()
-        }
-        assert uploaded == {key: mark for key, mark in marks.items() if mark not in (None, "EX")}
         for learner, cell in done.column("term percent").items():
             assert value(cell) == pytest.approx(self.model.percent(marks, user(learner)), abs=0.006)
         for learner in done.results.learners:
@@ -214,9 +216,6 @@ class Term(RuleBasedStateMachine):
         assert changed <= set(touched)
         assert changed <= {(user(one.learner), one.assignment) for one in done.results.changes if one.why}
         self.marks = marks
-        self.waiting = [
-            (user(one.name), paper.lesson.name) for one in done.results.learners for paper in one.papers if paper.held
-        ]
         self.totals = {user(name): value(cell) for name, cell in done.column("term percent").items()}
 
     @contextlib.contextmanager
@@ -225,7 +224,6 @@ class Term(RuleBasedStateMachine):
         marks = self.marks
         totals = self.totals
         yield
-        assert not any(marks.get(key) is not None for key in self.waiting)
         pairs = [(mark, self.marks[key]) for key, mark in marks.items()]
         if marks.keys() == self.marks.keys():
             pairs += [(total, self.totals[name]) for name, total in totals.items()]
@@ -291,12 +289,12 @@ class Term(RuleBasedStateMachine):
         is_new = points not in (None, "EX", self.model.added.get(key, [None])[0])
         self.model.excused.discard(key)
         if is_new:
-            self.model.added[key] = (points, self.model.work(key))
+            self.model.add(key, points)
         elif points in (None, "EX"):
             self.model.added.pop(key, None)
         if points == "EX":
             self.model.excused.add(key)
-        self.grade(touched=[key], accepted=[key] if is_new else [], kill=kill)
+        self.grade(touched=[key], kill=kill)
 
     @has_files
     @rule(data=st.data())
@@ -325,11 +323,14 @@ class Term(RuleBasedStateMachine):
 
     @precondition(lambda self: None in self.marks.values())
     @rule(who=st.sampled_from(["all", *LEARNERS]))
-    def accept(self, who):
+    def reconfirm(self, who):
         keys = [key for key in self.model.pairs() if who in ("all", key[0])]
-        self.grade({}, "--accept", who, touched=keys, accepted=keys)
+        for key in keys:
+            if self.model.has_improved(key) and not self.model.is_doubtful(key):
+                self.model.add(key, self.model.added[key].points)
+        self.grade({}, "--reconfirm", who, touched=keys)
 
-    @precondition(lambda self: self.model.files and not self.waiting)
+    @has_files
     @rule(data=st.data())
     def import_twice_with_edits_in_canvas(self, data):
         """Work on a copy of the term, so that the other rules need not know what Canvas has."""
@@ -337,7 +338,12 @@ class Term(RuleBasedStateMachine):
         shutil.copytree(self.out, other / "out")
         learners = {name: (login, "Pair" * (login in PARTNER)) for login, name in self.model.listed.items()}
         lms = model_lms.Canvas(learners, {lesson: points["right"] for lesson, points in POINTS.items()})
+        run(other, {}, place=None, listed=lms.download())
         lms.upload(other / "out")
+        decided = {key: mark for key, mark in self.marks.items() if mark not in (None, "EX")}
+        assert lms.marks == {
+            (self.model.listed[who], one): mark for (who, one), mark in decided.items() if who in self.model.listed
+        }
         before_download, after_download = (data.draw(st.sampled_from([*lms.marks] or [None])) for _ in range(2))
         if before_download:
             lms.marks[before_download] = 4.44
@@ -357,7 +363,7 @@ class Term(RuleBasedStateMachine):
         for start in range(min(3, len(shuffled))):
             archive = zipped({file.path: file.data for file in shuffled[start::3]})
             done = run(other, {"part.zip": archive}, place="part.zip", listed=CLASS)
-        assert marks_in(done) == Model(self.model.policy, self.model.files).export(accepted=())
+        assert marks_in(done) == Model(self.model.policy, self.model.files).marks()
 
 
 class Week(RuleBasedStateMachine):
@@ -393,11 +399,11 @@ class Week(RuleBasedStateMachine):
     @rule()
     def download_and_grade(self):
         self.downloaded = {name: self.lms.mark(name) for name in LEARNERS}
-        done = self.grade(self.new_files, listed=self.lms.download())
+        done = self.grade(self.new_files, "--repeat", listed=self.lms.download())
         self.new_files = {}
         self.graded = dict(self.earned)
-        self.waiting = set(done.results.open)
-        assert self.waiting == self.typed_marks.keys(), done.printed
+        self.unchosen = {row.learner for row in done.results.unchosen}
+        assert self.unchosen == self.typed_marks.keys(), done.printed
 
     @rule(name=st.sampled_from(LEARNERS))
     def resubmit(self, name):
@@ -424,7 +430,7 @@ class Week(RuleBasedStateMachine):
     @rule()
     def accept_and_upload(self):
         self.download_and_grade()
-        self.grade({}, "--accept")
+        self.grade({}, "--accept", "--repeat", listed=self.lms.download())
         self.typed_marks = {}
         self.lms.upload(self.out)
         assert {name: self.lms.mark(name) for name in LEARNERS} == self.earned
@@ -434,7 +440,7 @@ class Week(RuleBasedStateMachine):
     def upload(self):
         for name in LEARNERS:
             # Canvas has no guard, so there a new mark replaces one that was typed after the download.
-            if not self.is_moodle and name not in self.waiting and self.downloaded[name] != self.graded[name]:
+            if not self.is_moodle and name not in self.unchosen and self.downloaded[name] != self.graded[name]:
                 self.typed_marks.pop(name, None)
         self.lms.upload(self.out)
         assert {name: self.lms.mark(name) for name in self.typed_marks} == self.typed_marks
@@ -461,7 +467,7 @@ class Week(RuleBasedStateMachine):
 class Imports:
     """Two assignments and the term total in Canvas, with lists that are fresh, old or absent.
 
-    The instructor imports a file at most once, skips some exports, types marks at any time, and answers truthfully.
+    The instructor imports a file at most once, skips some exports, and types marks at any time.
     """
 
     COLUMNS = ("00", "01", "term")
@@ -478,7 +484,6 @@ class Imports:
         self.typed = set()
         self.shown = set()  # A list has shown the typed mark.
         self.imported = {}
-        self.was_always_asked = True
         for lesson, name in NOTEBOOKS.items():
             files = {f"{lesson}/{self.lms.submit(one)}": notebook(name, "WRONG_ANSWER") for one in LEARNERS}
             self.grade(files=files, place=lesson, listed=self.lms.download())
@@ -487,19 +492,14 @@ class Imports:
         path = self.out / f"canvas_{column}.csv"
         return (path.stat().st_ino, path.stat().st_mtime_ns) if path.exists() else None
 
-    def offered(self, suffix=""):
-        tables = [self.lms.read(self.out / f"canvas_{column}{suffix}.csv") for column in self.COLUMNS]
+    def offered(self):
+        tables = [self.lms.read(self.out / f"canvas_{column}.csv") for column in self.COLUMNS]
         return {key: mark for table in tables for key, mark in table.items()}
 
-    def grade(self, *flags, files=None, place=None, listed="", has_terminal=True):
-        def answer(written):
-            assert not listed, "a fresh list leaves no question"
-            self.was_always_asked &= has_terminal
-            return {one: self.imported.get(one) == self.version(one) for one in written if has_terminal}
-
+    def grade(self, *flags, files=None, place=None, listed=""):
         lines = [f"{name},{lesson},{points}" for (name, lesson), points in self.added.items()]
         changes = "\n".join(["learner,lesson,points", *lines])
-        done = run(self.folder, files or {}, *flags, place=place, listed=listed, changes=changes, imported=answer)
+        done = run(self.folder, files or {}, *flags, place=place, listed=listed, changes=changes)
         marks = {}
         for one in done.results.learners:
             marks |= {(one.name, paper.lesson.name): paper.points for paper in one.papers if paper.is_final}
@@ -507,50 +507,52 @@ class Imports:
                 marks[one.name, "term"] = one.percent
         self.changed |= {key for key, mark in marks.items() if self.marks.get(key) != mark}
         self.marks = marks
-        assert self.lms.read(self.out / "canvas.csv").items() <= self.offered().items() <= marks.items()
-        # No mark is out of reach. The full tables are needed only after a question that could not be asked.
-        within_reach = self.lms.marks | self.offered() | ({} if self.was_always_asked else self.offered(".full"))
-        assert all(within_reach.get(key) == mark for key, mark in marks.items() if key not in self.typed)
+        assert self.offered().items() <= marks.items()
+        return done
 
     def change_a_mark(self):
         key = self.random.choice(LEARNERS), self.random.choice(["00", "01"])
-        if key not in self.shown:  # A decision on a waiting mark is the instructor's consent to replace the typed one.
-            self.added[key] = self.random.choice([0, 1, 2])
-        old_list = self.random.choice([(), ("--class", str(self.folder / "class.csv"))])
-        self.grade(*old_list, has_terminal=self.random.random() < 0.6)
+        self.added[key] = self.random.choice([0, 1, 2])
+        self.grade(*self.random.choice([(), ("--class", str(self.folder / "class.csv"))]))
 
-    def change_nothing(self):
-        before = {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in self.out.glob("canvas*")}
+    def repeat_a_command(self):
         self.grade("--class", str(self.folder / "class.csv"))
-        assert before == {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in self.out.glob("canvas*")}
+        before = set(map(self.version, self.COLUMNS))
+        self.grade("--class", str(self.folder / "class.csv"))
+        assert set(map(self.version, self.COLUMNS)) - {None} <= before
 
     def type_a_mark(self):
         key = self.random.choice(LEARNERS), self.random.choice(self.COLUMNS)
         self.lms.marks[key] = round(1 + next(self.numbers) / 100, 2)
         self.typed.add(key)
 
-    def import_some_files(self, share=0.7):
+    def import_some_files(self, share=0.7, is_accepted=False):
         for column in self.COLUMNS:
             if self.imported.get(column) != self.version(column) and self.random.random() < share:
                 self.imported[column] = self.version(column)
                 rows = self.lms.read(self.out / f"canvas_{column}.csv")
                 lost = self.typed & rows.keys()
                 assert lost <= self.changed - self.shown
+                lowered = {key for key, mark in rows.items() if mark < self.lms.marks.get(key, 0)} - lost
+                assert is_accepted or column == "term" or not lowered
                 self.typed -= lost
                 self.changed -= rows.keys()
                 self.lms.marks |= rows
 
     def pass_a_fresh_list(self):
         self.shown = set(self.typed)
-        self.was_always_asked = True
-        self.grade(listed=self.lms.download())
+        done = self.grade("--repeat", listed=self.lms.download())
+        held = {row.learner for row in done.results.unchosen}
+        unchosen = {(row.learner, row.assignment) for row in done.results.differences if row.is_unchosen}
+        missing = {key for key, mark in self.marks.items() if (self.lms.marks | self.offered()).get(key) != mark}
+        assert unchosen <= missing <= unchosen | {(name, "term") for name in held}
 
     def accept_and_complete(self):
         self.pass_a_fresh_list()
         self.typed = set()
         self.shown = set()
-        self.grade("--accept")
-        self.import_some_files(share=1)
+        self.grade("--accept", "--repeat", listed=self.lms.download())
+        self.import_some_files(share=1, is_accepted=True)
         assert self.lms.marks == self.marks
 
 
@@ -558,7 +560,7 @@ class Imports:
 def test_a_mark_typed_between_two_imports_survives_and_a_fresh_list_brings_every_missing_mark(seeds, tmp_path):
     for seed in seeds:
         term = Imports(tmp_path / f"seed-{seed}", seed)
-        steps = [term.change_a_mark, term.type_a_mark, term.import_some_files, term.change_nothing]
+        steps = [term.change_a_mark, term.type_a_mark, term.import_some_files, term.repeat_a_command]
         steps += [term.pass_a_fresh_list, term.accept_and_complete]
         for step in term.random.choices(steps, weights=[8, 5, 7, 1, 1.5, 0.5], k=24):
             step()
@@ -568,7 +570,7 @@ def test_a_mark_typed_between_two_imports_survives_and_a_fresh_list_brings_every
 class Corrections(RuleBasedStateMachine):
     """One assignment, whose tests the instructor corrects before and after marking answers.
 
-    A mark takes points away only if the instructor gave or accepted it while the answer earned them, and it waits for
+    A mark takes points away only if the instructor gave or kept it while the answer earned them, and it waits for
     no other regrade. Each answer has a flaw of its own, which the present tests pass, fail or cannot judge.
     """
 
@@ -584,7 +586,7 @@ class Corrections(RuleBasedStateMachine):
             zip(self.ANSWERS, [Outcome.FAIL, Outcome.UNKNOWN, Outcome.FAIL, Outcome.PASS], strict=True)
         )
         self.marks = {}
-        self.unseen = set()
+        self.seen = {}  # What each answer earned when its mark was given or kept.
         self.course = "first"
         (self.folder / "out").mkdir()
         (self.folder / "out" / "term.toml").write_text(f"late_percent = 20\n{POLICY}")
@@ -603,6 +605,10 @@ class Corrections(RuleBasedStateMachine):
     def earned(self, answer):
         return dict(self.WORTH)[answer[1]] if self.outcomes[answer] is Outcome.PASS else 0
 
+    @property
+    def unseen(self):
+        return [one for one, mark in self.marks.items() if self.earned(one) > max(mark, self.seen[one])]
+
     def judgment(self, exercise, code):
         own = (self.outcomes[name, exercise] for name in PARTNER if f"{name} {exercise}" in str(code.parts))
         return Judgment(Verdict(exercise, next(own, Outcome.PASS), "a summary"))  # The reference has no flaw.
@@ -610,19 +616,20 @@ class Corrections(RuleBasedStateMachine):
     def grade(self, files, *flags, changes=""):
         with mock.patch.multiple(downloads, _judgment=self.judgment, COURSE=self.course):
             done = run(self.folder, files, *flags, place="" if files else None, changes=changes)
+        if "--reconfirm" in flags:
+            self.seen |= {one: self.earned(one) for one in self.unseen}
         for learner in done.results.learners:
             own = [one for one in self.ANSWERS if one[0] == learner.name]
             [paper] = learner.papers
             if any(self.outcomes[one] is Outcome.UNKNOWN and one not in self.marks for one in own):
                 assert not paper.is_final
                 continue
-            if "--accept" in flags:
-                self.unseen -= set(own)
-            asked = [hold.message.values["scope"] for hold in paper.holds if hold.reason is HoldReason.OUTGROWN]
+            asked = [question.reason.values["exercise"] for question in paper.questions]
             assert asked == [one[1] for one in own if one in self.unseen], done.printed
             points = sum(self.marks.get(one, self.earned(one)) for one in own) * (0.8 if learner.name == "bob" else 1)
             assert paper.points == pytest.approx(points, abs=0.006)
-            assert (learner.name in done.canvas()) == (not paper.holds)
+            is_lost = "no longer has what you saved" in str(paper.open)
+            assert bool(done.column()[learner.name]) == (not asked and not is_lost)
 
     @contextlib.contextmanager
     def review(self):
@@ -637,20 +644,17 @@ class Corrections(RuleBasedStateMachine):
             self.marks[answer] = round(dict(self.WORTH)[answer[1]] * share + (share < 1) * next(self.numbers) / 100, 2)
         if before == self.marks.get(answer):
             return
-        self.unseen.discard(answer)
+        self.seen[answer] = self.earned(answer)
         if in_review:
             with self.review() as review:
-                review.decide(answer[0], {f"mark-{answer[1]}": str(self.marks.get(answer, ""))})
+                review.decide(answer[0], {f"mark-{answer[1]} v1": str(self.marks.get(answer, ""))})
         else:
-            lines = [f"{name},{exercise},{mark}" for (name, exercise), mark in self.marks.items()]
-            self.grade({}, changes="\n".join(["learner,lesson,mark", *lines]))
+            lines = [f"{name},{exercise},v1,{mark}" for (name, exercise), mark in self.marks.items()]
+            self.grade({}, changes="\n".join(["learner,lesson,version,mark", *lines]))
 
     @rule(answer=st.sampled_from(ANSWERS))
     def correct_a_test(self, answer):
         self.outcomes[answer] = Outcome.FAIL if self.outcomes[answer] is Outcome.PASS else Outcome.PASS
-        self.unseen.discard(answer)
-        if self.earned(answer) > self.marks.get(answer, math.inf):
-            self.unseen.add(answer)
         self.course = f"version {next(self.numbers)}"
         self.grade({}, "--regrade", "--learner", answer[0])  # Otherwise a marked answer without a verdict stays.
 
@@ -665,15 +669,15 @@ class Corrections(RuleBasedStateMachine):
         self.grade({}, "--regrade")
 
     @rule()
-    def accept_all(self):
-        self.grade({}, "--accept")
+    def keep_all(self):
+        self.grade({}, "--reconfirm", "all")
 
     @rule(name=st.sampled_from(["ann", "bob"]))
-    def accept_in_the_review(self, name):
+    def keep_in_the_review(self, name):
         with self.review() as review:
-            if 'name="accept"' in review.page("mark", learner=name, assignment="00"):
-                review.decide(name, {"accept": "on"})
-                self.unseen = {one for one in self.unseen if one[0] != name}
+            for answer in [one for one in self.unseen if one[0] == name]:
+                review.decide(name, {"choice": "keep-0"})
+                self.seen[answer] = self.earned(answer)
         self.grade({})
 
 

@@ -1,10 +1,8 @@
 """A mark belongs to an answer, and a comment stays until the instructor deletes it."""
 
 import itertools
-import json
-import random
+import re
 import shutil
-import tarfile
 
 import pytest
 
@@ -15,9 +13,8 @@ from labsupport.grading.policy.rules import Policy
 from labsupport.grading.review import groups, items
 from labsupport.lessons import catalogue
 from tests.grading import downloads, resubmitting
-from tests.grading.resubmitting import CODE, FULL, LESSONS, POLICY, THIN, Version
+from tests.grading.resubmitting import CODE, FULL, POLICY, THIN, Version
 from tests.grading.review.serving import Review, fields
-from tests.releases import stored
 
 HEADER = "learner,lesson,version,mark,points,comment\n"
 
@@ -60,7 +57,7 @@ class Term:
     def decide(self, typed, learner="ann"):
         review = self.review()
         form = review.form(learner, "hw")
-        assert all(name in form for name in typed if name.startswith("mark-")), sorted(form)
+        assert all(name in form for name in typed if name.startswith(("mark-", "submitted-"))), sorted(form)
         review.post("mark", form | typed)
         return self.grade()[learner]
 
@@ -74,7 +71,7 @@ def term(course, tmp_path, small_course):
 def test_a_mark_for_a_late_written_answer_has_its_penalty(term, first):
     term.grade(Version("ann", 9, prose=first), lines="ann,60.2,,1" if first else "")
     [reason] = term.grade(Version("ann", 12, prose=FULL))["ann"].open
-    assert "version v2 might earn more points, but its answer to 60.2 has no mark" in reason
+    assert "mark the answer to 60.2 in v2" in reason and f"from {3 if first else 2} to 4" in reason
     page = term.review().page("mark", learner="ann", assignment="hw")
     assert FULL in page and first in page and "2020-01-12 09:00 · late, −20%" in page
     paper = term.decide({"mark-60.2 v2": "3"})
@@ -161,7 +158,7 @@ def test_an_unread_optional_answer_is_queued_if_it_could_make_up_for_another_les
 
 def test_only_a_resubmission_that_is_decided_to_earn_less_is_warned_about(term):
     def warned():
-        return [line.partition(":")[0] for line in term.done.results.warnings if "several notebooks" in line]
+        return [line.partition(":")[0] for line in term.done.results.warnings if "because the latest version" in line]
 
     first = [Version("better", 9, "wrong"), Version("same", 9), Version("worse", 9), Version("unread", 9, prose=THIN)]
     term.grade(*first, lines="unread,60.2,,1")
@@ -173,29 +170,29 @@ def test_only_a_resubmission_that_is_decided_to_earn_less_is_warned_about(term):
     assert warned() == ["unread", "worse"]
 
 
-def test_a_penalty_without_a_time_is_shown_as_the_least_one(term):
+def test_a_penalty_is_not_shown_until_its_time_is_known(term):
     names = ("ann_47_100_60_quorums.ipynb", "ann_LATE_47_200_60_quorums.ipynb")
     for name, version in zip(names, [Version("ann", 9, "wrong"), Version("ann", 12)], strict=True):
         downloads.run(term.folder, {name: version.data(term.course)}, modules=term.modules)
-    assert "late, −10% or more" in term.review().page("mark", learner="ann", assignment="hw")
-    term.decide({"submitted": "2020-01-12 09:00"})
+    assert "late, time not entered" in term.review().page("mark", learner="ann", assignment="hw")
+    term.decide({"submitted-60 v2": "2020-01-12 09:00"})
     assert "late, −20%</td>" in term.review().page("mark", learner="ann", assignment="hw")
 
 
-def test_no_version_is_said_to_count_while_a_mark_waits_and_another_answer_is_unread(term):
+def test_no_version_is_said_to_count_while_a_mark_is_undecided_and_another_answer_is_unread(term):
     worksheet = term.folder / "worksheet.csv"
     header = (
         "Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,"
         "Last modified (submission),Last modified (grade),Feedback comments"
     )
-    # Moodle does not call the second version late, so the mark waits until the deadline is settled.
+    # Moodle does not call the second version late, so the mark is undecided until the deadline is settled.
     for version in (Version("ann", 9, prose=THIN), Version("ann", 11, prose=FULL)):
         row = f'Participant 11,ann,ann@example.org,Submitted for grading,,10,Yes,"{version.day} January 2020, 9:00",-,'
         worksheet.write_text(f"{header}\n{row}\n")
         files = {"ann_11_assignsubmission_file/60_quorums.ipynb": version.data(term.course)}
         downloads.run(term.folder, files, "--class", str(worksheet), modules=term.modules)
     page = term.review().page("mark", learner="ann", assignment="hw")
-    assert "<small>waiting</small>" in page and "<b>Leads so far</b>" in page
+    assert "<small>undecided</small>" in page and "<b>Leads so far</b>" in page
 
 
 def test_the_lines_of_a_submitter_who_turns_out_to_be_another_learner_are_listed_with_their_answers(term):
@@ -244,12 +241,29 @@ def test_a_kept_comment_settles_no_new_work_even_if_it_is_corrected(term, line):
     assert not term.decide({"confirmed": "on"}).open
 
 
-def test_dropping_a_mark_spares_its_comment(term):
+def test_leaving_a_new_answer_at_its_points_spares_the_earlier_mark_and_its_comment(term):
     term.grade(Version("ann", 9), lines="ann,60.1,,0,,Copied")
     term.grade(Version("ann", 10, "right too"))
-    assert term.decide({"earlier-0": "drop"}).points == 2
-    paper = term.decide({"mark-60.1": "1"})
-    assert (paper.points, paper.comments) == (1, ["60.1: Copied"])
+    assert term.decide({"choice": "drop-0"}).points == 2
+    assert term.review().form("ann", "hw")["mark-60.1"] == "0"
+    paper = term.decide({"mark-60.1 v2": "1"})
+    assert (paper.points, paper.comments) == (1, ["60.1: On your version of 9 January: Copied"])
+
+
+def test_an_upload_with_two_lessons_has_one_time(term):
+    def upload(prefix, day, code, lessons):
+        versions = [Version("ann", day, code, lesson=lesson) for lesson in lessons]
+        files = {f"{prefix}_47_{day}{one.lesson}_{one.lesson}_quorums.ipynb": one.data(term.course) for one in versions}
+        downloads.run(term.folder, files, modules=term.modules)
+        shutil.rmtree(term.folder / "in")
+
+    upload("ann", 9, "wrong", ["60"])
+    upload("ann_LATE", 12, "right", ["60", "61"])
+    page = term.review().page("mark", learner="ann", assignment="hw")
+    assert [name for name in fields(page) if name.startswith("submitted")] == ["submitted-60 v2", "submitted-60 v1"]
+    paper = term.decide({"submitted-60 v2": "2020-01-12 09:00"})
+    assert (paper.points, paper.open, [part.late_percent for part in paper.parts]) == (3.2, [], [20, 20])
+    assert not paper.parts[0].others[0].late
 
 
 def test_a_group_has_the_answers_that_could_win_and_a_comment_marks_none(term):
@@ -268,179 +282,10 @@ def test_a_group_has_the_answers_that_could_win_and_a_comment_marks_none(term):
 
 def test_the_page_of_a_learner_with_one_version_names_no_version(term):
     term.grade(Version("ann", 9, "wrong", THIN), Version("ann", 9, lesson="61"))
-    term.decide({"mark-60.2": "1", "comment-60.1": "Nearly"})
+    term.decide({"mark-60.2 v1": "1", "comment-60.1 v1": "Nearly"})
     main = term.review().page("mark", learner="ann", assignment="hw").partition("<main")[2].partition("</main>")[0]
-    assert "v1" not in main and "ersion" not in main
-    assert "v1" not in (term.out / "changes.csv").read_text()
-
-
-@pytest.fixture
-def released_term(course, tmp_path, small_course):
-    """Open the folder that 1.9.0 wrote for this course, with resubmissions of each kind and decisions on them."""
-    with tarfile.open(stored.FOLDER / "e7fed467" / "resubmitted_term.tar.xz") as archive:
-        for member in archive:
-            if content := archive.extractfile(member):
-                (tmp_path / member.name).parent.mkdir(parents=True, exist_ok=True)
-                (tmp_path / member.name).write_bytes(content.read())
-    policy = (tmp_path / "results").rename(tmp_path / "out") / "term.toml"
-    policy.write_text(policy.read_text().replace('extra = "../course"', ""))  # The fixture has added the course.
-    return Term(tmp_path, course)
-
-
-def test_a_released_term_opens_with_the_same_marks_and_gets_its_comments_back(released_term):
-    term = released_term
-    exported = json.loads((term.out / "grades.json").read_text())["learners"]
-    points = {one["learner"]: one["lessons"][0]["points"] for one in exported}
-    table = (term.out / "changes.csv").read_bytes()
-    for _ in range(2):
-        papers = term.grade()
-        assert term.done.points == points and "No mark has changed." in term.done.printed
-        kept = [line.partition(":")[0] for line in term.done.results.warnings if "was already exported" in line]
-        assert kept == ["ann", "cyd"]
-    assert (term.out / "changes.csv").read_bytes() == table
-    assert papers["bob"].comments == ["Come to office hours.", "60.1: On your version of 9 January: Off by one."]
-    papers = term.grade(flags=["--regrade"])
-    assert [name for name, paper in papers.items() if paper.open] == ["ann"]
-    assert term.done.points == {name: mark for name, mark in points.items() if name != "ann"} | {"cyd": 3}
-    assert term.grade()["ann"].open
-
-
-def test_a_released_term_takes_a_mark_for_its_unread_answer_and_new_work(released_term):
-    term = released_term
-    term.grade()
-    page = term.review().page("mark", learner="ann", assignment="hw")
-    assert "with 1 unmarked" in page and "written · ? of 3" in page
-    assert term.decide({"mark-60.2 v2": "3"}).points == 6
-    papers = term.grade(Version("cyd", 16, "wrong too"), Version("fay", 10, "right", FULL))
-    assert (term.done.points["cyd"], term.done.points["fay"], papers["fay"].comments) == (3, 4.5, ["60.2: Good."])
-
-
-def test_a_released_terms_comments_settle_only_the_work_that_they_were_written_for(released_term):
-    term = released_term
-    damaged = [Version(name, 11) for name in ("eve", "hal")]
-    files = {one.name: one.data(term.course)[:-300] for one in damaged}
-    assert downloads.run(term.folder, files, modules=term.modules).results.open.keys() == {"eve", "hal"}
-
-
-class Played:
-    """Plays a term through the review, beside a model that shares no code with the gradebook.
-
-    Attributes:
-        marks, comments: What the instructor has typed, by answer. The assignment's comment has the key None.
-    """
-
-    def __init__(self, term, seed):
-        self.term = term
-        self.random = random.Random(seed)
-        self.numbers = itertools.count(1)
-        self.versions = []
-        self.marks = {}
-        self.comments = {}
-
-    @staticmethod
-    def answers(version):
-        written = (version.prose, version.has_scratch)
-        return (f"{version.lesson}.1", version.code), (f"{version.lesson}.2", written)
-
-    def points(self, version, unmarked):
-        code, written = self.answers(version)
-        limits = [mark for (exercise, own), mark in self.marks.items() if exercise == code[0] and "right" in own]
-        earned = min([2, *limits]) if "right" in version.code else 0
-        total = self.marks.get(code, earned) + self.marks.get(written, unmarked if any(written[1]) else 0)
-        return round(total * (1 - max(0, version.day - 10) / 10), 2)
-
-    def submit(self):
-        version = Version(
-            "ann",
-            day=self.random.choice([8, 9, 10, 11, 12, 15]),
-            code=self.random.choice(list(CODE)),
-            prose=self.random.choice(["", THIN, THIN, FULL]),
-            has_scratch=self.random.random() < 0.2,
-            lesson=self.random.choice(LESSONS),
-        )
-        if self.versions and self.random.random() < 0.3:
-            version = self.random.choice(self.versions)._replace(day=version.day)
-        if sum(one.lesson == version.lesson for one in self.versions) < 6:
-            self.versions.append(version._replace(number=next(self.numbers)))
-            paper = self.term.grade(self.versions[-1])["ann"]
-            self.check_comments(paper)
-            if paper.lapsed:
-                self.term.decide({f"earlier-{number}": "keep" for number in range(len(paper.lapsed))})
-
-    def choose(self, review):
-        """Return an answer of the model, and the scope of the fields that the page has for its version."""
-        version = self.random.choice(self.versions)
-        answer = self.random.choice(self.answers(version))
-        label = f"v{[one for one in self.versions if one.lesson == version.lesson].index(version) + 1}"
-        with review.desk.current():
-            shown = items.Item(review.desk, "ann", "hw").answers_to(answer[0])
-        [scope] = [one.scope for one in shown if label in [each.label for each in one.versions]]
-        return answer, scope
-
-    def decide(self):
-        review = self.term.review()
-        marks = dict(self.marks)
-        comments = dict(self.comments)
-        answer, scope = self.choose(review)
-        comment = f"Remark {next(self.numbers)}."
-        typed = self.random.choice([{"mark": "1"}, {"mark": "1.5"}, {"mark": ""}, {}, {}])
-        typed |= self.random.choice([{"comment": comment}, {"comment": comment}, {"comment": ""}, {}])
-        for column, text in typed.items():
-            values = marks if column == "mark" else comments
-            values.pop(answer, None)
-            if text:
-                values[answer] = float(text) if column == "mark" else text
-        form = {f"{column}-{scope}": text for column, text in typed.items()}
-        if self.random.random() < 0.2:
-            form["comment"] = comments[None] = f"On the whole {next(self.numbers)}."
-        if (marks, comments) == (self.marks, self.comments):
-            return
-        saved = review.decide("ann", form, "hw")
-        if self.random.random() < 0.2:
-            review.post("undo", {"undo": saved.undo})
-        else:
-            self.marks = marks
-            self.comments = comments
-        self.check(review.desk.papers["hw"]["ann"])
-
-    def export(self):
-        self.check(self.term.grade(flags=["--accept"])["ann"])
-
-    def check(self, paper):
-        self.check_comments(paper)
-        best = {}
-        for lesson, unmarked in itertools.product(LESSONS, (0, 3)):
-            own = [self.points(one, unmarked) for one in self.versions if one.lesson == lesson]
-            best[lesson, unmarked] = max(own, default=0)
-        # No answer gains points from a mark that was given for another.
-        assert paper.points == pytest.approx(sum(best[lesson, 0] for lesson in LESSONS))
-        is_unread = any(best[lesson, 3] > best[lesson, 0] for lesson in LESSONS)
-        assert bool(set(paper.open) - {paper.held}) == is_unread, paper.open
-
-    def check_comments(self, paper):
-        """Assert that no comment has disappeared, and that only one on another answer names its version."""
-        counted = []
-        for part in (part for part in paper.parts if part.label):
-            own = [one for one in self.versions if one.lesson in part.lesson.parts]
-            counted += self.answers(own[int(part.label[1:]) - 1])
-        shown = [
-            text.removeprefix(text[:6] if text[0] == "6" else "")
-            for line in paper.comments
-            for text in line.split("; ")
-        ]
-        assert len(shown) == len(self.comments)
-        for answer, comment in self.comments.items():
-            [text] = [text for text in shown if text.endswith(comment)]
-            assert (text == comment) if answer in (None, *counted) else text.startswith("On your version of ")
-
-
-@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed > 2 else ()) for seed in range(40)])
-def test_generated_terms_keep_each_comment_and_give_each_mark_to_its_own_answer(term, seed):
-    played = Played(term, seed)
-    played.submit()
-    for step in played.random.choices([played.submit, played.decide, played.export], weights=[3, 5, 1], k=24):
-        step()
-    played.export()
+    text = re.sub("<[^>]*>", "", main)
+    assert "Nearly" in text and "v1" not in text and "ersion" not in text
 
 
 def test_the_table_gets_the_column_version_only_when_a_line_needs_it(tmp_path):
@@ -457,7 +302,7 @@ def test_the_table_gets_the_column_version_only_when_a_line_needs_it(tmp_path):
     ("lines", "error"),
     [
         ("ann,00.1,final,,,a note", "'final' is not a version"),
-        ("ann,00,v1,,,a note", "a version applies to one exercise"),
+        ("ann,00,v1,1,,", "a version applies to one exercise"),
         ("ann,00.1,v1,1,,", "only to a mark or a comment"),
         ("ann,00.1,v1,,,a note\nann,00.1,1,,,another", "already a line for ann and 00.1 v1"),
     ],

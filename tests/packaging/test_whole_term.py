@@ -14,10 +14,8 @@ ANSWER = "def half(n):\n    return n // 2"
 
 
 def exported(out):
-    if not (out / "canvas_60.csv").exists():
-        return {}
-    with open(out / "canvas_60.csv", encoding="utf-8-sig") as file:
-        return {row[0]: float(row[-1]) for row in [*csv.reader(file)][2:]}
+    with open(out / "grades.csv", encoding="utf-8-sig") as file:
+        return {row["learner"]: float(row["points"]) for row in csv.DictReader(file) if row["points"]}
 
 
 def test_a_corrected_test_reaches_the_learner_and_the_export(tmp_path):
@@ -47,7 +45,7 @@ def test_a_corrected_test_reaches_the_learner_and_the_export(tmp_path):
 
         def mark_and_export(mark):
             page = request(f"{url}mark?learner=ada&assignment=60")[1]
-            assert request(f"{url}mark", fields(page) | {"mark-60.1": mark})[0] == 200
+            assert request(f"{url}mark", fields(page) | {"mark-60.1 v1": mark})[0] == 200
             assert request(f"{url}export", {})[0] == 200
             return exported(out)
 
@@ -62,7 +60,7 @@ def test_a_corrected_test_reaches_the_learner_and_the_export(tmp_path):
 
         assert "The course or your tests have changed" in labsupport("grade", "--out", out, "--jobs", 1)
         printed = labsupport("grade", "--out", out, "--regrade", "--jobs", 1, status=1)
-        assert "ada: the answer to 60.1 now earns 2, which is more than your mark of 1" in printed
+        assert "ada: the answer to 60.1 earned 0 when you gave it 1. It now earns 2" in printed
         assert exported(out) == {}
         assert mark_and_export("") == {"ada": 2}
     shutil.rmtree(learner.path)

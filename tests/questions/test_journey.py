@@ -93,7 +93,7 @@ def test_a_broken_answer_costs_only_its_own_question(course, tmp_path):
     assert files_with("a hidden test failed", tmp_path / "out" / "learners")
     assert [path.name for path in files_with(".ttl(", tmp_path / "out")] == ["journal.jsonl"]
     with served(tmp_path / "out") as (url, _):
-        for page in ("mark?learner=wrong", "exercise?exercise=60.2", "answer?learner=wrong&exercise=60.2"):
+        for page in ("mark?learner=wrong", "exercise?exercise=60.2", "answer?learner=wrong&exercise=60.2+v1"):
             shown = request(f"{url}{page}&assignment=60")[1]
             assert "client.ttl(" in shown and "assert 0 &lt; -1" in shown, page
         feedback = request(f"{url}feedback?learner=wrong&assignment=60")[1]
@@ -133,7 +133,7 @@ def test_an_open_review_follows_a_corrected_question(tmp_path):
 
         def exported():
             assert request(f"{url}export", {})[0] == 200
-            return request(f"{url}export")[1]
+            return request(f"{url}export?written=yes")[1]
 
         solved.write_text(solved.read_text().replace("points-2", "points-3"))
         labsupport("release", "--extra", course)
@@ -186,10 +186,10 @@ def test_nbgraders_notebooks_need_only_new_names(tmp_path):
             return request(page)[1]
 
         assert "<small>undecided" in decide("ada", 60, {"points": "0.25"})
-        page = decide("ada", 60, {"mark-60.4": "1.5"})
+        page = decide("ada", 60, {"mark-60.4 v1": "1.5"})
         assert "3.5 of 3.75 points" in page and page.count("my_example") == 1
-        assert "<ins>SIZE = 5</ins>" in decide("ben", 60, {"mark-60.4": "0"})  # His only other edit.
-        assert "Quorums overlap." in decide("ada", 61, {"mark-61.1": "2"})
+        assert "<ins>SIZE = 5</ins>" in decide("ben", 60, {"mark-60.4 v1": "0"})  # His only other edit.
+        assert "Quorums overlap." in decide("ada", 61, {"mark-61.1 v1": "2"})
         page = request(f"{url}exercise?assignment=61&exercise=61.1")[1]
         assert "No idea." in page and request(f"{url}exercise", fields(page) | {"mark": "0"})[0] == 200
     assert points(grade(tmp_path, course)) == {"ada": [1, 0.5, 0.25, 1.5, 2], "ben": [0, 0.5, 0, 0, 0]}

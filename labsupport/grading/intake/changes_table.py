@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.grading.intake import instructor, spreadsheets
-from labsupport.grading.intake.table_text import NO_SPELLINGS, Spellings
 from labsupport.grading.policy.rules import Policy
 
 Key = instructor.Key
@@ -16,7 +15,7 @@ Cells = dict[str, str]  # A line's other cells by column, without the empty ones
 DECISION_COLUMNS = instructor.DECISION_COLUMNS
 TEXT_COLUMNS = ("learner", "comment", "belongs_to")
 FORMULA_START = re.compile(r"""(^|[,;\t\n])(?=[\s"]*[=+@-])""")
-WORD_JOINER = "\u2060"  # It keeps a spreadsheet from seeing a formula, and `spreadsheets.read` removes it.
+WORD_JOINER = "\u2060"  # It keeps a spreadsheet from seeing a formula or a number, and `spreadsheets.read` removes it.
 
 
 class ChangesTable:
@@ -26,9 +25,9 @@ class ChangesTable:
         lines: The decisions in the order of the file.
     """
 
-    def __init__(self, path: Path, policy: Policy, known: Spellings = NO_SPELLINGS) -> None:
+    def __init__(self, path: Path, policy: Policy) -> None:
         self.path = path
-        self._table = instructor.read_table(path, known)
+        self._table = instructor.read_table(path)
         self._columns = instructor.columns_of(path, self._table)
         self._rows: dict[Key, list[spreadsheets.Row]] = collections.defaultdict(list)
         self._rejoined: dict[int, list[str]] = {}
@@ -75,4 +74,6 @@ def _with_key(key: Key, cells: Cells) -> Cells:
     """Return all cells of a line. A table gets the column version only when a line needs it."""
     learner, scope = key
     lesson, version = instructor.split_scope(scope)
+    if "." in lesson and lesson.endswith("0"):  # A spreadsheet would save the number 60.10 as 60.1.
+        lesson = WORD_JOINER + lesson
     return {"learner": learner, "lesson": lesson, **({"version": version} if version else {}), **cells}

@@ -129,14 +129,14 @@ def identify(
             others.add(owners[source], owners[source].name, [owners[source].id])
         owners |= {source: the_one(others, target, "in the submissions") for source, target in targets.items()}
     shown = told_apart([*expected.values(), *owners.values()])
+    of_groups = _named_after_groups(sources, {one: result for one, result in results.items() if one not in targets})
 
     def completed(file: HandIn) -> HandIn:
         source = _source(file)
         result = results.get(source, _Result())
         lms = file.lms
-        if lms and lms.system is System.CANVAS and result.learner and result.match is None and source not in targets:
-            # Canvas gives a group's file the group's name and the user ID of one member.
-            lms = records.replace(lms, is_group=not resemble(result.learner.name, lms.name))
+        if lms and source in of_groups:
+            lms = records.replace(lms, is_group=True)
         is_settled = source in targets or (result.learner and result.match is None)
         return records.replace(
             file,
@@ -150,6 +150,24 @@ def identify(
 
     warnings = list(dict.fromkeys(warnings))
     return Identified([completed(one) for one in files], [shown[owner] for owner in expected.values()], warnings)
+
+
+def _named_after_groups(sources: Mapping[_Source, LmsName | None], results: Mapping[_Source, _Result]) -> set[_Source]:
+    """Return the submitters in Canvas's downloads that are groups.
+
+    Canvas gives a group's file the group's name and the user ID of one member. A learner's name can change too, so a
+    download is group work only if most of its names differ from the class list.
+    """
+    differing = set()
+    for source, result in results.items():
+        lms = sources[source]
+        if lms and lms.system is System.CANVAS and result.learner and result.match is None:
+            names = (result.learner.name, *result.learner.formerly)
+            if not any(resemble(name, lms.name) for name in names):
+                differing.add(source)
+    sizes = collections.Counter(source.export for source in results if source.system is System.CANVAS)
+    counts = collections.Counter(source.export for source in differing)
+    return {source for source in differing if 2 * counts[source.export] > sizes[source.export]}
 
 
 def told_apart(owners: Iterable[Owner]) -> dict[Owner, Owner]:

@@ -20,7 +20,7 @@ from labsupport.grading.intake.people import SHORTEST_PERSONAL_ID, Addressees
 from labsupport.grading.intake.roster import Entry
 from labsupport.grading.intake.spreadsheets import Table
 from labsupport.grading.intake.submissions import Owner, by_key, index_of
-from labsupport.grading.intake.table_text import NO_SPELLINGS, Spellings
+from labsupport.grading.intake.table_text import FOR_EXCEL
 from labsupport.grading.policy.rules import Assignment
 
 NAMES = (*roster.FULL_NAME, *roster.FIRST_NAME, *roster.LAST_NAME, *roster.USERNAME)
@@ -49,14 +49,13 @@ def read(
     assignment: Assignment,
     owners: Collection[Owner],
     addressees: Addressees,
-    known: Spellings = NO_SPELLINGS,
 ) -> MarkTable:
     """Return the marks in a table for the learners `owners`. A row with an empty mark is left out.
 
     Raises:
         LearnerError: The table cannot be read, or has a row that is not understood.
     """
-    rows = list(_rows(path, assignment, known))
+    rows = list(_rows(path, assignment))
     times = collections.Counter(entry.name for entry, _ in rows)
     index = index_of(owners)
     listed = by_key(owners)
@@ -94,7 +93,7 @@ def create_if_missing(path: Path) -> None:
     """Write a table without rows, for an assignment whose first marks were entered in the review."""
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, "learner,mark,comment\n")
+        write_atomically(path, "learner,mark,comment\n".encode(FOR_EXCEL))
 
 
 def _named(index: NameIndex[Owner], name: str) -> list[Owner]:
@@ -133,13 +132,13 @@ def _why_unmatched(index: NameIndex[Owner], name: str, matches: Sequence[Owner])
     return f"does not appear in the results{advice}"
 
 
-def _rows(path: Path, assignment: Assignment, known: Spellings) -> Iterator[tuple[Entry, Adjustment]]:
+def _rows(path: Path, assignment: Assignment) -> Iterator[tuple[Entry, Adjustment]]:
     """Yield the learner and the mark of each row that has a mark."""
 
     def score(header: Sequence[str], below: Sequence[str]) -> int:
         return int(bool(_columns(header, (*NAMES, *NUMBERS)) and _mark_columns(header, assignment)))
 
-    table = spreadsheets.read(path, score, expected='column named "learner" beside one named "mark"', known=known)
+    table = spreadsheets.read(path, score, expected='column named "learner" beside one named "mark"')
     column = _mark_column(path, table, assignment)
     comment = next(iter(_columns(table.header, COMMENT)), None)
     identifying = _columns(table.header, (*NAMES, *NUMBERS))

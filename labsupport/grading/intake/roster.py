@@ -21,7 +21,6 @@ from labsupport.errors import LearnerError
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.names import NameIndex, alias_key, letters, printable
 from labsupport.grading.intake.spreadsheets import Row, Table
-from labsupport.grading.intake.table_text import NO_SPELLINGS, Spellings
 
 
 def _headers(names: str) -> tuple[str, ...]:
@@ -252,13 +251,13 @@ class Roster:
 NO_ROSTER = Roster()
 
 
-def read(path: Path, known: Spellings = NO_SPELLINGS) -> Roster:
+def read(path: Path) -> Roster:
     """Read a class list.
 
     Raises:
         LearnerError: The file cannot be read, lists no learner, or has a row that is ambiguous.
     """
-    table = spreadsheets.read(path, _header_score, expected='column of names, such as "learner"', known=known)
+    table = spreadsheets.read(path, _header_score, expected='column of names, such as "learner"')
     rows = [Row(row.line, tuple(row.cells)) for row in table.rows]
     for row in rows:
         if table.separator and table.overflows(row):

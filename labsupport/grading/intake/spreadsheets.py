@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from labsupport.errors import LearnerError
 from labsupport.grading.intake import table_text, workbooks
-from labsupport.grading.intake.table_text import NO_SPELLINGS, SAVE_AS_UTF8, Spellings
+from labsupport.grading.intake.table_text import SAVE_AS_UTF8
 
 SEPARATORS = ",;\t|"
 MAX_TITLE_ROWS = 30
@@ -53,7 +53,6 @@ class Table:
     header: Sequence[str]
     rows: Sequence[Row]
     separator: str
-    encoding: str = "utf-8"
 
     def overflows(self, row: Row) -> bool:
         """Return whether a row has text beyond the last column."""
@@ -65,7 +64,7 @@ class Table:
 HeaderScore = Callable[[Sequence[str], Sequence[str]], int]
 
 
-def read(path: Path, score: HeaderScore, expected: str, known: Spellings = NO_SPELLINGS) -> Table:
+def read(path: Path, score: HeaderScore, expected: str) -> Table:
     """Read the table in a file. The header is the row near the top that the function `score` rates highest.
 
     Args:
@@ -92,9 +91,9 @@ def read(path: Path, score: HeaderScore, expected: str, known: Spellings = NO_SP
             return next(iter(tables.values()))
         rows = next(iter(sheets.values()), [])
     else:
-        text, encoding = table_text.decoded(path, data, known)
+        text = table_text.decoded(path, data)
         if table := _text_table(path, text, score):
-            return dataclasses.replace(table, encoding=encoding)
+            return table
         rows = _rows(path, text, ",")
     first = next((",".join(row.cells) for row in rows if any(row.cells)), "")
     found = f"Its first line is {first[:100]!r}." if first else "The file is empty."
@@ -111,7 +110,7 @@ def rewritten(
     data = path.read_bytes()
     if not table.separator:
         return _rewritten_workbook(path, table, header, replaced, added)
-    text = data.decode(table.encoding).removeprefix("\ufeff")
+    text = table_text.decoded(path, data)
     declared = found[0] if (found := SEPARATOR_LINE.match(text)) else ""
     output = io.StringIO()
     writer = csv.writer(output, delimiter=table.separator)
@@ -122,7 +121,7 @@ def rewritten(
         elif row.line not in replaced or any(replaced[row.line]):
             writer.writerow(replaced.get(row.line, row.cells))
     writer.writerows(added)
-    return table_text.for_excel(declared + output.getvalue())
+    return (declared + output.getvalue()).encode(table_text.FOR_EXCEL)
 
 
 def _rewritten_workbook(
@@ -134,12 +133,6 @@ def _rewritten_workbook(
         if headers := {row.line: header for row in rows if _header(row) == table.header}:
             changes[title] = {**headers, **replaced, **dict(enumerate(added, rows[-1].line + 1))}
     return workbooks.edited(path, data, changes)
-
-
-def as_text(path: Path, known: Spellings) -> table_text.Decoded | None:
-    """Return the text of a table that `read` accepts, or None if it is a workbook."""
-    data = path.read_bytes()
-    return None if data.startswith(ZIP_MAGIC) else table_text.decoded(path, data, known)
 
 
 def number(text: str) -> float | None:

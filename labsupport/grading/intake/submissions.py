@@ -181,6 +181,12 @@ class HandIn:
         return bool(self.time or self.late) or (self.system is System.CANVAS and not self.needs_time)
 
     @property
+    def canvas_file_id(self) -> int:
+        """The number that Canvas gave this upload, which is higher for a later one, or 0."""
+        numbers = re.findall(r"\d+", self.reply) if self.system is System.CANVAS else []
+        return int(numbers[-1]) if numbers else 0
+
+    @property
     def export(self) -> str:
         """A key for the download that contains this file. Files submitted to one assignment have the same key."""
         return self.download or (self.path if self.member else "")

@@ -67,7 +67,9 @@ def of(paper: Paper) -> Comment:
             figures.append(f"{lesson}late, −{part.late_percent:g}%" if part.late_percent else f"{lesson}late")
     if added := round(sum(one.change.points for one in (paper, *paper.parts)), 2):
         figures.append(f"adjusted by {_signed(added)}")
-    if paper.lesson.rules.scale or paper.factor != 1 or paper.exported_points != paper.points:
+    if paper.change.final is not None:
+        figures.append(f"final mark set by the instructor: {paper.exported_points:g}/{paper.lesson.points}")
+    elif paper.lesson.rules.scale or paper.factor != 1 or paper.exported_points != paper.points:
         figures.append(f"total {paper.unscaled_points:g}/{paper.unscaled_of}, scaled to the maximum")
     failures = [
         f"Check of {mark.exercise.id}{_stage(mark.verdict)}: {mark.verdict.summary}"

@@ -12,7 +12,6 @@ comment would erase Moodle's, so a comment that was typed there is repeated, or 
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import dataclasses
 import datetime
@@ -24,42 +23,22 @@ from labsupport.grading import dates
 from labsupport.grading.intake.lms_names import LmsName, System
 from labsupport.grading.intake.roster import Entry, Roster, Worksheet
 from labsupport.grading.intake.spreadsheets import number
+from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import Kind, Reason
 from labsupport.grading.reports import comments
 from labsupport.grading.reports.tables import as_text
-from labsupport.grading.reports.upload import Delivered, Deliveries, LmsMark, Upload, named, some
-from labsupport.grading.results import Export, Learner, Paper, Results
+from labsupport.grading.reports.upload import Import, Upload, named, some
+from labsupport.grading.results import Difference, Paper, Results
 
 ENGLISH_HEADER = ("Identifier", "Full name", "Grade", "Maximum Grade", "Last modified (grade)", "Feedback comments")
 ENGLISH = Worksheet(
     "Participant ", name_column=1, grade_column=2, modified_column=4, feedback_column=5, maximum=None, uses_scale=False
 )
-NO_WORKSHEET = (
-    "No table for Moodle was written for {name}, because that needs the assignment's grading worksheet. Download it, "
-    "and grade the submissions again with it in --class. If your Moodle has no offline grading worksheets, copy the "
-    "marks from grades.csv."
-)
-OUTDATED = (
-    "The file for {name} is ready for a first upload. "
-    "If you have already uploaded marks since you last passed a fresh worksheet, Moodle will skip the changed rows "
-    "as out of date: {learners}. In that case, download the assignment's grading worksheet and pass it with --class."
-)
 NEVER = "-"  # With this time of the last change, Moodle imports a row only if the learner has not been graded yet.
+# Moodle 5.3 skips a grade that PHP takes for false. Every version stores five decimals, and displays this as 0.00.
+ZERO = "0.00001"
 
-
-class _Line(NamedTuple):
-    """One learner's row in the table for Moodle, before the mark is filled in.
-
-    Attributes:
-        present: The mark in Moodle, if it needs no change.
-    """
-
-    name: str
-    cells: list[str]
-    paper: Paper
-    update: comments.Update
-    stamp: str = NEVER
-    present: float | None = None
+KnownComments = Mapping[tuple[str, str], Sequence[comments.Comment]]  # The key is a learner's name and an assignment's.
 
 
 class Sheet(NamedTuple):
@@ -96,126 +75,30 @@ def worksheets(results: Results, known: Sequence[tuple[Roster, Collection[str]]]
     return found
 
 
-def present_marks(results: Results, sheets: Mapping[str, Sheet]) -> dict[tuple[str, str], LmsMark]:
-    """Return the marks in the worksheets that an upload would replace, by learner and assignment."""
-    found = {}
-    for learner in results.learners:
-        for paper in learner.papers:
-            sheet = sheets.get(paper.lesson.name)
-            if sheet and (layout := sheet.roster.worksheet) and (paper.files or paper.change):
-                for entry in filter(None, map(sheet.roster.counterpart, learner.listed)):
-                    text = entry.row.cell(layout.grade_column)
-                    if number(text) is not None:
-                        found[learner.name, paper.lesson.name] = LmsMark(
-                            "Moodle",
-                            text,
-                            number(text),
-                            layout.maximum,
-                            source=f"{text} {entry.row.cell(layout.modified_column)}",
-                            comment=entry.row.cell(layout.feedback_column),
-                        )
-    return found
+def file_name(assignment: str) -> str:
+    """Return the name of the CSV file with one assignment's marks for Moodle."""
+    return f"moodle_{assignment}.csv"
 
 
-def last_modified(sheet: Sheet | None, learner: Learner) -> str:
-    """Return a learner's cells in the worksheet's column "Last modified (grade)", which every upload changes."""
-    if not sheet or not (layout := sheet.roster.worksheet):
-        return ""
-    return " ".join(entry.row.cell(layout.modified_column) for entry in sheet.entries[learner.name])
-
-
-def needs_row(sheet: Sheet | None, learner: Learner, paper: Paper, delivered: Delivered) -> bool:
-    """Return whether a final mark or its comment differs from the one in the worksheet."""
-    if not sheet or not (layout := sheet.roster.worksheet):
-        return True
-    differences = (_difference(entry, layout, paper, delivered) for entry in sheet.entries[learner.name])
-    return any(
-        present is None or (layout.feedback_column is not None and update.is_needed) for present, update in differences
-    )
-
-
-def _difference(
-    entry: Entry, layout: Worksheet, paper: Paper, delivered: Delivered
-) -> tuple[float | None, comments.Update]:
-    """Return the mark in a worksheet's row if it needs no change, and the update of its comment."""
-    is_current = delivered.has_mark or not (paper.files or paper.change)
-    update = comments.update(entry.row.cell(layout.feedback_column), comments.of(paper), delivered.comments)
-    return number(entry.row.cell(layout.grade_column)) if is_current else None, update
-
-
-def file_name(lesson: Lesson) -> str:
-    """Return the name of the CSV file with one lesson's marks for Moodle."""
-    return f"moodle_{lesson.number}.csv"
-
-
-def upload(results: Results, roster: Roster, sheets: Mapping[str, Sheet], delivered: Deliveries) -> Upload:
-    """Build the tables of marks to upload to Moodle, one per lesson."""
-    plan = Upload()
-    is_used = roster.worksheet is not None or any(
-        file.system is System.MOODLE for one in results.learners for paper in one.papers for file in paper.files
-    )
-    from_any_lms = any(file.lms for learner in results.learners for paper in learner.papers for file in paper.files)
+def upload(results: Results, sheets: Mapping[str, Sheet], given: Roster | None, known: KnownComments) -> Upload:
+    """Return a file for each assignment that has a worksheet. Only the one for the worksheet `given` is written."""
+    plan = Upload("Moodle")
     destinations = {lesson.name: _destinations(results, lesson, sheets) for lesson in results.lessons}
-    # No submission identifies the worksheet of an assignment whose marks come from a table.
-    for lesson in (one for one in results.lessons if one.exercises):
-        papers = results.papers(lesson)
-        sheet = sheets.get(lesson.name)
-        name = file_name(lesson)
-        if not is_used:
-            # No learner has a Moodle identifier, so Moodle cannot import this table. The instructor can still copy
-            # marks and comments from it by hand.
-            final = [] if from_any_lms else [(learner, paper) for learner, paper in papers if paper.is_final]
-            lines = [_line(learner.name, "", ENGLISH_HEADER, ENGLISH, paper) for learner, paper in final]
-            plan.tables[name] = _table(ENGLISH_HEADER, lines, ENGLISH, 1.0)
-            continue
-        if not sheet:
-            _ask_for_worksheet(lesson, papers, delivered, plan)
-            continue
-        layout, header = _layout(sheet.roster)
-        plan.tables[name] = [header]
+    for lesson in (one for one in results.lessons if one.name in sheets):
+        sheet = sheets[lesson.name]
+        is_given = sheet.roster is given
+        notes = plan if is_given else Upload("Moodle")  # The problems of an earlier worksheet were reported with it.
+        layout, _ = _layout(sheet.roster)
         if problem := _unusable(layout) or _shared_assignment(lesson.name, destinations):
-            plan.unresolved.append(f"No marks for {named(lesson.number)} were exported to Moodle: {problem}")
-            continue
-        lines = _from_worksheet(papers, sheet, delivered, plan)
-        factor = plan.factor(lesson, layout.maximum, "Moodle")
-        if factor is not None:
-            lines = _importable(lines, lesson, plan)
-            plan.tables[name] = _table(header, lines, layout, factor)
-            _report_typed_comments(lines, lesson, plan.tables[name][0] == header, plan)
-        if rows := len(plan.tables[name]) - 1:
-            if revised := [
-                f"{learner.name} ({paper.points:g} of {paper.of})"
-                for learner, paper in papers
-                if delivered.get((learner.name, lesson.name), Delivered()).is_revised
-            ]:
-                plan.warnings.append(OUTDATED.format(name=named(lesson.number), learners=some(revised)))
-            description = (
-                f"Upload as the grading worksheet of the Moodle assignment, before the feedback. Rows: {rows}. Moodle "
-                "skips a row that has changed there since you downloaded the worksheet, also through an upload. So "
-                "pass a fresh worksheet with --class before you upload again."
-            )
-            # An earlier week's worksheet usually predates its upload, so it does not show what Moodle lacks.
-            reminder = _reminder(lines, name) if sheet.roster is roster else ""
-            plan.listed.append(Export(name, description, reminder))
+            notes.unresolved.append(f"No marks for {named(lesson.number)} were exported to Moodle: {problem}")
+        elif (factor := notes.factor(lesson, layout.maximum)) is not None:
+            plan.imports.append(_import(results, lesson, sheet, factor, known, is_given, notes))
+    if given and not any(sheet.roster is given for sheet in sheets.values()) and results.lessons:
+        plan.warnings.append(
+            "The worksheet fits no assignment that has submissions, so no table for Moodle was written. "
+            "Each assignment has its own grading worksheet."
+        )
     return plan
-
-
-def _ask_for_worksheet(
-    lesson: Lesson, papers: Sequence[tuple[Learner, Paper]], delivered: Deliveries, plan: Upload
-) -> None:
-    """Ask for an assignment's worksheet. A site may have none, so this is only a warning unless a mark is new."""
-    states = [delivered.get((one.name, lesson.number), Delivered()) for one, paper in papers if not paper.excused]
-    lines = plan.warnings if all(state.is_repeated for state in states) else plan.unresolved
-    lines.append(NO_WORKSHEET.format(name=named(lesson.number)))
-
-
-def _reminder(lines: Sequence[_Line], table: str) -> str:
-    """Name the learners whose marks still need an upload, which include those whose rows Moodle has skipped."""
-    names = [line.name for line in lines if line.present is None]
-    if not names:
-        return ""
-    marks = "1 mark is" if len(names) == 1 else f"{len(names)} marks are"
-    return f"{marks} not yet in Moodle, according to its worksheet: {some(names)}. After your review, upload {table}."
 
 
 def _layout(roster: Roster) -> tuple[Worksheet, list[str]]:
@@ -266,105 +149,90 @@ def _shared_assignment(name: str, destinations: Mapping[str, set[object]]) -> st
     )
 
 
-def _from_worksheet(
-    papers: Sequence[tuple[Learner, Paper]], sheet: Sheet, delivered: Deliveries, plan: Upload
-) -> list[_Line]:
-    roster = sheet.roster
-    layout, header = _layout(roster)
-    current_grade = roster.worksheet.grade_column if roster.worksheet else None
-    lines = []
-    kept = []
-    unlisted = []
-    for learner, paper in papers:
-        if not paper.is_final:
-            continue
-        if not sheet.entries[learner.name]:
-            unlisted.append(learner.name)
-        for entry in sheet.entries[learner.name]:
-            current = number(entry.row.cell(current_grade))
-            if not paper.files and not paper.change and current:
-                kept.append(entry.name)
-            elif layout is roster.worksheet:
-                # One column can hold text that the learner typed, which a spreadsheet might run as a formula. Every
-                # cell except the identifier is therefore escaped. This does not affect the import, because Moodle
-                # ignores those cells.
-                identifier, *others = (entry.row.cell(column) for column in range(len(header)))
-                others = [cell if cell == "-" else as_text(cell) for cell in others]
-                known = delivered.get((learner.name, paper.lesson.name), Delivered())
-                present, update = _difference(entry, layout, paper, known)
-                lines.append(_Line(entry.name, [identifier, *others], paper, update, _stamp(sheet, entry), present))
-            else:
-                lines.append(_line(entry.name, entry.row.cell(0), header, layout, paper))
-    lesson = papers[0][1].lesson.number
-    if kept:
-        plan.warnings.append(
-            f"These learners keep the mark that Moodle already has for {named(lesson)}, because they have no "
-            f"submission on record: {some(kept)}."
-        )
-    if unlisted:
-        plan.warnings.append(f"The worksheet has no row for these marks of {named(lesson)}: {some(unlisted)}.")
-    return lines
-
-
-def _importable(lines: Sequence[_Line], lesson: Lesson, plan: Upload) -> list[_Line]:
-    """Return the rows that Moodle can import correctly, and report the other rows in `plan`.
-
-    Moodle would skip a mark above the maximum, and would overwrite one of two marks for the same learner.
-    """
-    times = collections.Counter(line.cells[0] for line in lines)
-    if repeated := [line.name for line in lines if times[line.cells[0]] > 1]:
-        plan.unresolved.append(
-            f"These learners have two marks for {named(lesson.number)}, so neither was exported to Moodle: "
-            f"{some(repeated)}. Remove the submission that should not count."
-        )
-    if too_high := [line.name for line in lines if line.paper.exported_points > lesson.points]:
+def _import(
+    results: Results,
+    lesson: Assignment,
+    sheet: Sheet,
+    factor: float,
+    known: KnownComments,
+    is_given: bool,
+    plan: Upload,
+) -> Import:
+    """Return one assignment's file, and explain in `plan` why a mark is not in it."""
+    layout, header = _layout(sheet.roster)
+    rows = []
+    updates: dict[str, comments.Update] = {}
+    too_high = []
+    for learner, paper in results.papers(lesson):
+        if paper.is_final and paper.exported_points > lesson.points:
+            too_high.append(learner.name)
+            plan.refused.add((learner.name, lesson.name))
+        elif paper.is_final:
+            for entry in sheet.entries[learner.name]:
+                row, update = _row(
+                    sheet, entry, learner.name, paper, factor, known.get((learner.name, lesson.name), ())
+                )
+                rows.append(row)
+                updates[row.key] = update
+    if too_high:
         plan.unresolved.append(Reason(Kind.ABOVE_MAXIMUM, name=named(lesson.number), learners=some(too_high)))
-    return [line for line in lines if times[line.cells[0]] == 1 and line.paper.exported_points <= lesson.points]
-
-
-def _line(name: str, identifier: str, header: Sequence[str], layout: Worksheet, paper: Paper) -> _Line:
-    cells = [identifier, *[""] * (len(header) - 1)]
-    if layout.name_column is not None:
-        cells[layout.name_column] = as_text(name)
-    if tuple(header) == ENGLISH_HEADER:
-        cells[ENGLISH_HEADER.index("Maximum Grade")] = f"{paper.lesson.points:.2f}"
-    return _Line(name, cells, paper, comments.update("", comments.of(paper), known=()))
-
-
-def _table(header: Sequence[str], lines: Sequence[_Line], layout: Worksheet, factor: float) -> list[list[str]]:
-    """Return the header and the rows in which the mark or the comment differs from Moodle's."""
-    column = layout.feedback_column
-    rows = [list(header)]
-    sets_comments = False
-    for line in lines:
-        update = line.update if column is not None else None
-        if line.present is None or (update and update.is_needed):
-            points = line.paper.exported_points * factor if line.present is None else line.present
-            values = {
-                layout.grade_column: f"{points:.2f}",
-                layout.modified_column: line.stamp,
-                column: update.markup if update else "",
-            }
-            rows.append([values.get(position, cell) for position, cell in enumerate(line.cells)])
-            sets_comments |= bool(update and not update.is_untouched)
-    if column is not None and rows[1:] and not sets_comments:
-        return [[*row[:column], *row[column + 1 :]] for row in rows]
-    return rows
-
-
-def _report_typed_comments(lines: Sequence[_Line], lesson: Lesson, has_comments: bool, plan: Upload) -> None:
-    """Name the learners whose comment from Moodle is rewritten as plain text, or lacks the instructor's words."""
-    rewritten = {line.name for line in lines if line.update.is_typed and line.present is None and has_comments}
-    if rewritten:
-        plan.warnings.append(
-            f"These learners have a new mark for {named(lesson.number)}, and a comment that was typed in Moodle. The "
-            f"upload keeps its text, but not any link, image or formatting in it: {some(sorted(rewritten))}."
-        )
-    if lacking := [line.name for line in lines if line.update.lacks_words and line.name not in rewritten]:
+    if lacking := [row.person for row in rows if updates[row.key].lacks_words and number(row.shown) == row.new]:
         plan.warnings.append(
             f"These learners keep the comment on {named(lesson.number)} that was typed in Moodle, so your comments "
             f"from the review are only in their feedback files: {some(lacking)}."
         )
+
+    def render(chosen: Sequence[Difference]) -> list[list[str]]:
+        table = [header, *(row.cells for row in chosen)]
+        column = layout.feedback_column
+        if column is not None and chosen and all(updates[row.key].is_untouched for row in chosen):
+            return [[*row[:column], *row[column + 1 :]] for row in table]
+        return table
+
+    def advice(count: int) -> str:
+        text = f"Upload it ({count} {'row' if count == 1 else 'rows'}) as the assignment's grading worksheet."
+        written = [row for row in rows if row.is_written]
+        rewritten = [row.person for row in written if updates[row.key].is_typed]
+        if rewritten and render(written)[0] == header:
+            text += (
+                f" It keeps the text of a comment that was typed in Moodle, but not its formatting: {some(rewritten)}."
+            )
+        return text
+
+    return Import(
+        lesson.name, file_name(lesson.name), is_given, plan.without_repeats(rows), render, advice, skips_stale_rows=True
+    )
+
+
+def _row(
+    sheet: Sheet, entry: Entry, learner: str, paper: Paper, factor: float, known: Sequence[comments.Comment]
+) -> tuple[Difference, comments.Update]:
+    """Return a row of the worksheet with the mark and the comment filled in."""
+    own = sheet.roster.worksheet
+    assert own is not None
+    layout, header = _layout(sheet.roster)
+    identifier = entry.row.cell(0)
+    cells = [identifier, as_text(entry.name), "", f"{paper.lesson.points * factor:.2f}", "", ""]
+    if layout is own:
+        # One column can hold text that the learner typed, which a spreadsheet might run as a formula. Every cell except
+        # the identifier is therefore escaped. This does not affect the import, because Moodle ignores those cells.
+        others = (entry.row.cell(column) for column in range(1, len(header)))
+        cells = [identifier, *(cell if cell == "-" else as_text(cell) for cell in others)]
+    typed = entry.row.cell(own.feedback_column)
+    update = comments.update(typed, comments.of(paper), known)
+    mark = f"{paper.exported_points * factor:.2f}"
+    values = {
+        layout.grade_column: mark if float(mark) else ZERO,
+        layout.modified_column: _stamp(sheet, entry) if layout is own else NEVER,
+        layout.feedback_column: update.markup,
+    }
+    cells = [values.get(position, cell) for position, cell in enumerate(cells)]
+    shown = entry.row.cell(own.grade_column)
+    row = Difference(learner, entry.name, paper.lesson.name, paper.exported_points, factor, "", cells, paper)
+    row.shown = "" if number(shown) is None else shown
+    row.needs_comment = update.is_needed and own.feedback_column is not None
+    row.explained = comments.explained_mark(typed, known)
+    return row, update
 
 
 def _stamp(sheet: Sheet, entry: Entry) -> str:

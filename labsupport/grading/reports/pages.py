@@ -158,13 +158,14 @@ def _status(learner: Learner) -> str:
     lessons: dict[str, list[str]] = {}
     for paper in learner.papers:
         states = {
-            "undecided": paper.open and not paper.held,
-            "waiting": paper.held,
+            "undecided": paper.open,
             "excused": paper.excused,
             "not submitted": not paper.has_work,
             "older notebook": paper.waived,
             "late": paper.late,
-            "adjusted": paper.adjustment or any(mark.change.award for mark in paper.marks),
+            "adjusted": paper.adjustment
+            or paper.change.final is not None
+            or any(one.change.award for one in paper.marks),
         }
         for word in filter(states.get, states):
             lessons.setdefault(word, []).append(paper.lesson.number)

@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.files import write_atomically
+from labsupport.grading import record_paths
 from labsupport.grading.intake.instructor import NO_CHANGE
 from labsupport.grading.results import Learner, Paper
 from labsupport.node.verdict import Verdict
 
-FILE_NAME = "record/reports.json"
 # These fields of a `Paper` are hashed separately, or appear only on the class page.
 NESTED = ("lesson", "marks", "parts", "files", "submissions", "change", "others")
 _PAPER_FIELDS = operator.attrgetter(*sorted(Paper.__dataclass_fields__.keys() - NESTED))
@@ -33,7 +33,7 @@ class Stamps:
     """
 
     def __init__(self, folder: Path, version: str) -> None:
-        self._path = folder / FILE_NAME
+        self._path = folder / record_paths.STAMPS
         templates = [path.read_bytes() for path in sorted(Path(__file__).with_name("templates").glob("*.html"))]
         self._version = _hash([version, templates])
         self._stored: dict[str, object] = {}
@@ -81,6 +81,7 @@ class Stamps:
                     for one in paper.marks
                 ],
                 list(map(self._of_paper, paper.parts)),
+                [(one.label, one.points) for one in paper.others],
             ]
             texts = [(one.code, str(one.verdict.summary), _VERDICT_FIELDS(one.verdict)) for one in paper.marks]
             self._papers[id(paper)] = paper, _hash(inputs, texts)  # Holding the paper keeps its ID from being reused.

@@ -62,7 +62,8 @@ def write_csv(path: Path, rows: Iterable[Sequence[Any]]) -> None:
 
 def write_for_people(path: Path, rows: Iterable[Sequence[Any]]) -> None:
     """Write rows to a CSV file that a spreadsheet opens with the right accents, and without any formula."""
-    write_atomically(path, table_text.for_excel(_csv(list(map(as_text, row)) for row in rows)))
+    text = _csv(list(map(as_text, row)) for row in rows)
+    write_atomically(path, text.encode("utf-8" if text.isascii() else table_text.FOR_EXCEL))
 
 
 def _csv(rows: Iterable[Sequence[Any]]) -> str:

@@ -2,72 +2,80 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
 
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports.comments import Comment
-from labsupport.grading.results import Export
+from labsupport.grading.results import Difference, Status
 
 MAX_NAMES_IN_MESSAGE = 5  # A message names at most this many learners.
 
 
-class LmsMark(NamedTuple):
-    """A mark that an LMS already has: its cell in the LMS's export, that cell's number, and the maximum there.
+@dataclasses.dataclass(frozen=True)
+class Import:
+    """One file for an LMS, with a row for each decided mark. `term.deliveries` chooses the rows that are written.
 
     Attributes:
-        source: Differs when a later export of the LMS may show the effect of an upload.
-        comment: The feedback beside the mark.
+        is_given: Whether the instructor has given its gradebook for this export. Otherwise nothing is written.
+        render: Returns the file's table for some of the rows.
+        advice: Returns what to do with a file that has this number of rows.
+        skips_stale_rows: Whether the LMS ignores a row that has changed there since the gradebook was downloaded.
     """
 
-    system: str
-    text: str
-    value: float | None
-    maximum: float | None
-    source: str = ""
-    comment: str = ""
+    assignment: str
+    file: str
+    is_given: bool
+    rows: Sequence[Difference]
+    render: Callable[[Sequence[Difference]], list[list[str]]]
+    advice: Callable[[int], str]
+    skips_stale_rows: bool = False
 
+    @property
+    def written(self) -> list[Difference]:
+        """The rows of this export."""
+        return [row for row in self.rows if row.is_written]
 
-class Delivered(NamedTuple):
-    """Whether the LMS already has a final mark, and the comments on it that the grader may have exported before.
+    def rows_in(self, stored: Sequence[Sequence[str]]) -> list[Difference]:
+        """Return the present rows of the learners in an earlier export's table."""
+        people = {tuple(row[:2]) for row in stored}
+        return [one for one in self.rows if tuple(one.cells[:2]) in people]
 
-    Attributes:
-        is_revised: Whether another row for Moodle was exported with the same time. Moodle accepts only one of them.
-        is_repeated: Whether the previous export had the same mark.
-        is_replacing: Whether the instructor has just agreed that it replaces a mark which was entered in the LMS.
-        is_typed: Whether the LMS has another term total, which was entered there and stays.
-    """
-
-    has_mark: bool = False
-    comments: Sequence[Comment] = ()
-    is_revised: bool = False
-    is_repeated: bool = False
-    is_replacing: bool = False
-    is_typed: bool = False
-
-
-Deliveries = Mapping[tuple[str, str], Delivered]  # The key is a learner's name and an assignment's.
+    def is_pending(self, stored: Sequence[Sequence[str]]) -> bool:
+        """Return whether an earlier export's table has only rows that are still right, and that the LMS may lack."""
+        rows = self.rows_in(stored)
+        if self.is_given and any(one.is_listed and one.status is not Status.WRITTEN_BEFORE for one in rows):
+            return False
+        return bool(rows) and sorted(self.render(rows)) == sorted(map(list, stored))
 
 
 @dataclasses.dataclass
 class Upload:
-    """The tables for one LMS, and what the instructor must know about them.
+    """The files for one LMS, and what the instructor must know about them.
 
     Attributes:
-        tables: The rows of each file to write, by file name.
-        listed: The files that the instructor's overview page lists for upload.
         unresolved: The problems that keep marks from reaching the LMS until the instructor acts.
-        unchanged: The tables that keep their files, because a new date would suggest that there is more to import.
+        refused: The learner and the assignment of each single mark that `unresolved` explains.
     """
 
-    tables: dict[str, list[list[str]]] = dataclasses.field(default_factory=dict)
-    listed: list[Export] = dataclasses.field(default_factory=list)
+    system: str
+    imports: list[Import] = dataclasses.field(default_factory=list)
     warnings: list[str] = dataclasses.field(default_factory=list)
     unresolved: list[str] = dataclasses.field(default_factory=list)
-    unchanged: set[str] = dataclasses.field(default_factory=set)
+    refused: set[tuple[str, str]] = dataclasses.field(default_factory=set)
 
-    def factor(self, lesson: Assignment, maximum: float | None, system: str) -> float | None:
+    def without_repeats(self, rows: Sequence[Difference]) -> list[Difference]:
+        """Return the rows without those of a learner who has two, of which the LMS would keep an arbitrary one."""
+        times = collections.Counter(row.key for row in rows)
+        if repeated := [row.person for row in rows if times[row.key] > 1]:
+            self.unresolved.append(
+                f"These learners have two marks for {named(rows[0].assignment)}, so neither was exported to "
+                f"{self.system}: {some(repeated)}. Remove the submission that should not count."
+            )
+        self.refused |= {(row.learner, row.assignment) for row in rows if times[row.key] > 1}
+        return [row for row in rows if times[row.key] == 1]
+
+    def factor(self, lesson: Assignment, maximum: float | None) -> float | None:
         """Return the factor that scales a lesson's points to the maximum of its assignment in the LMS.
 
         Return None if the two maximums differ and the instructor has not allowed scaling.
@@ -82,9 +90,9 @@ class Upload:
         # The marks in an exam's table are not scaled, so another maximum would change each learner's share.
         remedy = "" if lesson.rules.marks else f"set points = {maximum:g} for it in term.toml, or "
         self.unresolved.append(
-            f"No marks for {named(lesson.number)} were exported to {system}: the assignment's maximum there is "
-            f"{maximum:g}, but here it is worth {lesson.points}. Change the maximum in {system} and download the class "
-            f"list again. To convert the marks instead, {remedy}pass --scale."
+            f"No marks for {named(lesson.number)} were exported to {self.system}: the assignment's maximum there is "
+            f"{maximum:g}, but here it is worth {lesson.points}. Change the maximum in {self.system} and download the "
+            f"class list again. To convert the marks instead, {remedy}pass --scale."
         )
         return None
 

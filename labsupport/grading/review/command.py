@@ -10,6 +10,7 @@ import webbrowser
 
 from labsupport import locations
 from labsupport.grading import review_advice
+from labsupport.grading.intake.names import printable
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.server import LOOPBACK, Server
 from labsupport.processes import garbage
@@ -21,6 +22,9 @@ def main(arguments: argparse.Namespace) -> int:
     desk = Desk(arguments.out)
     with desk.current():
         print(f"Learners in {desk.out}: {len(desk.owners)}. Press Ctrl-C to stop the review.")
+        if desk.exported:  # The folder had an earlier format, and has just been converted.
+            for line in (line for line in desk.exported.warnings if line not in desk.exported.known_warnings):
+                print(f"! {printable(line)}")
     ip = getattr(arguments, "ip", None)
     if locations.IN_COMPOSE and not ip:
         print("Your browser cannot reach this container's 127.0.0.1. Stop the review, and run this outside it:")
@@ -28,7 +32,7 @@ def main(arguments: argparse.Namespace) -> int:
     with contextlib.suppress(KeyboardInterrupt):
         asyncio.run(_serve(desk, arguments.port, opens_browser=not arguments.no_browser, ip=ip or LOOPBACK))
     if desk.has_unexported:
-        print(f"\nYour decisions are saved. To bring the exported files up to date, run grade --out {desk.out}")
+        print("\nYour decisions are saved, but not exported yet. Start the review again, and open Export.")
     return 0
 
 

@@ -10,33 +10,39 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import datetime
-import re
 import tempfile
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.grading import collect, fingerprint, grade, journal, migration, totals
+from labsupport.grading import bases, collect, fingerprint, grade, journal, migration, record_paths, totals
+from labsupport.grading.decisions import Edit
 from labsupport.grading.execution.pool import Pool
 from labsupport.grading.gradebook import Filed
 from labsupport.grading.intake import instructor
-from labsupport.grading.intake.changes_table import DECISION_COLUMNS, Cells, ChangesTable, Key
+from labsupport.grading.intake.changes_table import Cells, ChangesTable, Key
 from labsupport.grading.intake.names import sort_key
 from labsupport.grading.options import Options
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports import imports
 from labsupport.grading.results import Learner, Paper, Results
 from labsupport.grading.review import listings
-from labsupport.grading.term import ledger, reviewed
+from labsupport.grading.term import reviewed
 from labsupport.grading.term.downloads import Downloads
-from labsupport.grading.term.record import Shown, Term
+from labsupport.grading.term.record import Term
 from labsupport.grading.term.submitted import short_hash
 from labsupport.grading.verdicts import Verdicts
 
 FileStates = list[tuple[int, int, int] | None]
-Bindings = dict[str, tuple[str, ...] | None]  # See `Ledger.rebind`.
+
+
+class Given(NamedTuple):
+    """A gradebook that the instructor has chosen on the Export page."""
+
+    name: str
+    contents: bytes
 
 
 class Busy(LearnerError):
@@ -53,12 +59,13 @@ class Desk:
         notices: The results of the last complete computation, for the lines that fit no learner.
         losses: The values that the review has written, and that the table no longer has.
         work: Changes whenever the submissions on record do.
+        given: The gradebook for the next export. It enters the record only with that export.
         exported: The results in the exported files, or None if those may be out of date.
         has_unexported: Whether a decision was stored since the last export.
     """
 
     def __init__(self, out: Path, modules: Sequence[str] = ()) -> None:
-        if not (out / ledger.FILE_NAME).is_file():
+        if not (out / record_paths.LEDGER).is_file():
             raise LearnerError(f"{out} holds no graded term.", do=f"run grade SUBMISSIONS --out {out} first")
         self.out = out
         self._modules = modules
@@ -67,6 +74,7 @@ class Desk:
         self._inputs: list[Path] = []
         self._table_state: FileStates = []
         self._record_state: FileStates | None = None
+        self.given: Given | None = None
         self.exported: Results | None = None
         self.has_unexported = False
 
@@ -84,12 +92,19 @@ class Desk:
                 before = self.term.reviewed.lines
                 self.term.reviewed = reviewed.Reviewed(self.out)
                 noted = _differing(before, self.term.reviewed.lines)
+                stored = bases.read(self.out)
+                noted |= {
+                    (topic.learner, topic.scope)
+                    for topic, basis in stored.items()
+                    if self.term.bases.get(topic) != basis
+                }
+                self.term.bases = stored
                 self._apply(self.term.table_of_changes(self.table.path), self.term.read_changes(), noted)
                 self._table_state = state
             yield
 
     def _states_of(self, table: Path) -> FileStates:
-        return _states([table, self.out / reviewed.FILE_NAME])
+        return _states([table, self.out / record_paths.REVIEWED, self.out / record_paths.BASES])
 
     def _load_course(self) -> None:
         self._course = grade.load_course(self.out, self._modules)
@@ -109,11 +124,11 @@ class Desk:
             )
         self._load_course()
 
-    def _load(self, export: imports.Ask | None = None) -> None:
+    def _load(self, chosen: Collection[str] | None = None) -> None:
         """Read the whole record. The pool only parses files that the journal lacks; no answer is run.
 
         Args:
-            export: If given, all reports are written, and this answers the questions about earlier imports.
+            chosen: If given, the marks are exported, including these rows that need a choice.
         """
         is_outdated = self._record_state != _states(self._inputs)
         self._record_state = None
@@ -124,7 +139,8 @@ class Desk:
             self._journal = migration.prepared(self.out)
         stored = self._journal
         with Downloads(self.out) as downloads, Pool(course.settings, 0) as pool:
-            self.term = Term(self.out, Options(), course.lessons, stored, downloads)
+            with self._options(chosen or ()) as options:
+                self.term = Term(self.out, options, course.lessons, stored, downloads)
             path = self.term.changes_path
             self._table_state = self._states_of(path)
             self.table = self.term.table_of_changes(path)
@@ -133,19 +149,36 @@ class Desk:
             self._use(self.term.read(self._files(pool), ()))
         self.verdicts = Verdicts(course.pristine, stored, stored.get(journal.SEED, int) or 0, course.fingerprint)
         self._require_verdicts(self.assignments)
-        if export:
+        if chosen is not None or self.term.is_unchecked:
             self.term.commit()
-            self.exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out, export)
-            self.term.recall(self.filed)
-            self.term.use_changes(self.term.read_changes())
+            exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out)
+            self.given = None
+            self._record_state = _states(self._inputs)
+            self._load()  # The decisions that follow are based on these results.
+            self.exported = exported
+            return
         self.papers: dict[str, dict[str, Paper]] = {name: {} for name in self.assignments}
         self._compute(self.assignments)
         policy = self.term.policy
-        names = [journal.FILE_NAME, ledger.FILE_NAME, "term.toml", "record/downloads", policy.class_list]
+        names = [journal.FILE_NAME, record_paths.LEDGER, "term.toml", record_paths.DOWNLOADS, policy.class_list]
         names += [one.rules.marks for one in policy.assignments]
         names += [name for name in (instructor.CHANGES, instructor.WORKBOOK) if name != path.name]
         self._inputs = [self.out / name for name in names if name]
         self._record_state = _states(self._inputs)
+
+    @contextlib.contextmanager
+    def _options(self, chosen: Collection[str]) -> Iterator[Options]:
+        """Yield the options of an export with the gradebook `given`, which the instructor has just downloaded."""
+        if not self.given:
+            yield Options(chosen=chosen)
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, self.given.name)
+            path.write_bytes(self.given.contents)
+            try:
+                yield Options(roster=path, repeat=True, chosen=chosen)
+            except LearnerError as error:
+                raise LearnerError(str(error).replace(str(path), path.name)) from None
 
     def _files(self, pool: Pool) -> collect.Files:
         course = self._course
@@ -160,7 +193,7 @@ class Desk:
         self.folders = {one.name: own for one, own in filed.folders}
         self.work = short_hash(sorted({one.hand_in.id for _, one in filed.submissions}))
 
-    def _refile(self, changes: instructor.Adjustments) -> set[str]:
+    def _refile(self, changes: instructor.Changes) -> set[str]:
         """File the submissions under the authors that `changes` names. Return the assignments whose inputs differ."""
         before = {name: self._basis(name) for name in self.assignments}
         with Pool(self._course.settings, 0) as pool:
@@ -193,24 +226,31 @@ class Desk:
 
     def _compute(self, names: Collection[str]) -> None:
         self.losses = self.term.reviewed.losses(self.table, self.term.changes, self.assignments.values())
-        found = self.term.preview(self.filed, self.verdicts, names, reviewed.holds(self.losses, self.table.path))
+        found = self.term.preview(self.filed, self.verdicts, names, self.losses)
         for name in names:
             self.papers[name] = {one.name: paper for one, paper in found.papers(self.assignments[name])}
         if len(names) == len(self.assignments):
             self.notices = found
 
-    def _apply(self, table: ChangesTable, changes: instructor.Adjustments, renewed: Collection[Key] = ()) -> None:
+    def _apply(
+        self,
+        table: ChangesTable,
+        changes: instructor.Changes,
+        renewed: Collection[Key] = (),
+        edits: Sequence[Edit] = (),
+    ) -> None:
         """Recompute the marks that the differences between `table` and the previous table affect."""
         old = self.table.lines
         new = table.lines
         keys = _differing(old, new).union(renewed)
         affected = set()
-        if changes.authors != self.term.changes.authors:
+        if changes.authors != self.term.changes.table.authors:
             state, self._record_state = self._record_state, None  # After an error, everything is read again.
             affected = self._refile(changes)
             self._record_state = state
         else:
             self.term.use_changes(changes)
+        self.term.changes.decide(edits)
         self.table = table
         self.exported = None
         # Only a complete computation finds the lines that fit no learner.
@@ -222,62 +262,23 @@ class Desk:
         affected |= {name for name, one in self.assignments.items() if may_resolve or touched & scopes(one)}
         self._compute(affected)
 
-    def bindings(self, keys: Iterable[Key]) -> Bindings:
-        """Return the work that the decisions in these lines are bound to."""
-        identities = [one for key in keys for one in self.term.changes.identities(key, DECISION_COLUMNS)]
-        # Until the next run, a renamed line's binding is stored only under its former name.
-        identities += self.term.changes.under_former_names(identities, self.term.changes)
-        return {one: self.term.ledger.decisions.get(one) for one in identities}
-
-    def inherited(self, lines: Mapping[Key, Cells]) -> Bindings:
-        """Return the `bindings` with which these lines, which have each lost a value, concern the same work as now."""
-        if not lines:
-            return {}
-        _, changes = self._parsed(self.table.edited(lines))
-        present = self.term.changes.bindings
-        found: Bindings = {}
-        for key in lines:
-            # A decision's identity includes its values, so the rest of the line would count as newly written.
-            before, after = (one.identities(key, ("mark", "late")) for one in (self.term.changes, changes))
-            found |= {new: present.get(old) for old, new in zip(before, after, strict=False) if new != old}
-        return found
-
-    def _remarks(self, changes: instructor.Adjustments, table: ChangesTable, keys: Iterable[Key]) -> Bindings:
-        """Return the `bindings` with which a comment that outlasts the rest of its line settles nothing.
-
-        Otherwise, taking the mark from a doubtful answer would let its comment make a 0 final.
-        """
-        found: Bindings = {}
-        for key in keys:
-            is_unchanged = table.lines.get(key, {}).get("comment") == self.table.lines.get(key, {}).get("comment")
-            if is_unchanged and changes.is_comment_decisive(key) and not self.term.changes.is_comment_decisive(key):
-                found[changes.remark(key)] = ()
-        return found
-
     def save(
         self,
         lines: Mapping[Key, Cells],
-        renewed: Mapping[Key, Collection[str]],
-        shown: Mapping[Key, Shown],
-        restored: Bindings,
+        edits: Sequence[Edit] = (),
+        restored: Sequence[bases.Entry] = (),
         noted: Mapping[Key, reviewed.Line | None] | None = None,
     ) -> None:
         """Store these lines, or raise `LearnerError` and store none.
 
         Args:
-            renewed: The columns in which the instructor has just decided on the present work. The same value may have
-                been used before, for other work.
-            shown: See `Term.renew`.
-            restored: The `bindings` of lines that an undo brings back, or that are kept for new work.
+            edits: The decisions in them that the instructor has just made on the present work.
+            restored: The bases of the lines that an undo brings back.
             noted: The records that an undo brings back, so that a value which was lost is lost again.
         """
         path = self.table.path
-        before = {one: one.read_bytes() for one in (path, self.out / ledger.FILE_NAME)}
-        contents = self.table.edited(lines)
-        table, changes = self._parsed(contents)
-        if lost := [name for (name, scope), cells in lines.items() if cells and (name, scope) not in table.lines]:
-            raise LearnerError(f"{path.name} cannot hold the name {lost[0]!r}.", do="rename the file, and grade it")
-        remarks = {} if noted is not None else self._remarks(changes, table, lines)  # An undo brings its own.
+        before = path.read_bytes()
+        contents, table, changes = self.term.draft(self.table, lines)
         write_atomically(path, contents)
         state = _states([path])
         record = self.term.reviewed
@@ -287,47 +288,17 @@ class Desk:
             for key, line in (noted or {}).items():
                 if line and reviewed.missing_from(line, table.lines.get(key, {})):
                     record.put(key, line)
-            if self.term.renew(changes, renewed, shown):
-                self._record_state = _states(self._inputs)
-            self._rebind(remarks | restored)
-            self._apply(table, changes, lines)
-            self._bind_lateness(lines)
-            record.follow(lines, table, changes)
+            self.term.bases.update(restored)
+            self._apply(table, changes, lines, edits)
+            record.follow(lines, table)
+            self.term.save_bases(table)
             record.save()
         except (LearnerError, OSError):
             self._record_state = None
-            for file, original in before.items():
-                write_atomically(file, original)
+            write_atomically(path, before)
             raise
-        self._table_state = [*state, *_states([record.path])]
+        self._table_state = [*state, *self._states_of(path)[1:]]
         self.has_unexported = True
-
-    def _rebind(self, bound: Bindings) -> None:
-        if self.term.ledger.rebind(self.out, bound, accepted={}):
-            self._record_state = _states(self._inputs)
-
-    def _bind_lateness(self, lines: Mapping[Key, Cells]) -> None:
-        """Bind times and waivers to the previewed work. Otherwise ``grade`` would include its new submissions."""
-        changes = self.term.changes
-        timed = [
-            one for key, cells in lines.items() for one in changes.identities(key, {"late", "submitted"} & {*cells})
-        ]
-        if timed:
-            previewed = changes.bindings
-            self._rebind({one: previewed[one] for one in timed if previewed.get(one)})
-
-    def _parsed(self, contents: bytes) -> tuple[ChangesTable, instructor.Adjustments]:
-        """Read a draft of the table as ``grade`` would, so that a mistake never reaches the real file."""
-        with tempfile.TemporaryDirectory() as folder:
-            draft = Path(folder, self.table.path.name)
-            draft.write_bytes(contents)
-            try:
-                table = self.term.table_of_changes(draft)
-                changes = self.term.read_changes(draft)
-            except LearnerError as error:
-                raise LearnerError(re.sub(rf"{re.escape(str(draft))}, line \d+:? ", "", str(error))) from None
-        table.path = self.table.path
-        return table, changes
 
     def set_removed(self, submission: str, description: str | None) -> None:
         """Stop counting a submission, as ``--remove`` does. With None, count it again."""
@@ -340,9 +311,22 @@ class Desk:
         self.has_unexported = True
         self._load()
 
-    def export(self, ask: imports.Ask) -> None:
-        """Enter the marks into the ledger, and write all reports. If `ask` raises an exception, neither happens."""
-        self._load(export=ask)
+    def use_gradebook(self, given: Given | None) -> None:
+        """Read the term with a gradebook, which can bring learners, excuses and extensions. Nothing is stored."""
+        self.given = given
+        try:
+            self._load()
+        except LearnerError:
+            self.given = None
+            raise
+
+    def compared(self) -> Results:
+        """Return what an export would find and write, without any choice."""
+        return self.term.preview_export(self.filed, self.verdicts, self.losses)
+
+    def export(self, chosen: Collection[str]) -> None:
+        """Enter the marks into the ledger, and write all reports."""
+        self._load(chosen)
         self.has_unexported = False
 
     def learner(self, name: str) -> Learner:

@@ -24,7 +24,7 @@ STUB = "NotImplementedError"
 def stops_early(mark: Mark) -> bool:
     """Return whether to point out an answer. Once the instructor has marked it, there is no need."""
     verdict = mark.verdict
-    if verdict.outcome is not Outcome.FAIL or verdict.cause is Cause.UNFINISHED or mark.change or mark.is_excused:
+    if verdict.outcome is not Outcome.FAIL or verdict.cause is Cause.UNFINISHED or mark.is_decided or mark.is_excused:
         return False
     has_later_stages = verdict.stages_done + 1 < len(verdict.stages)
     return has_later_stages and verdict.credit <= MAX_CREDIT and looks_complete(mark.exercise.id, mark.code)

@@ -59,17 +59,17 @@ class Answer(NamedTuple):
     @property
     def decision(self) -> tuple[str, str]:
         """The instructor's mark and comment."""
-        return self.item.typed_mark(self.scope), self.item.shown(self.scope).get("comment", "")
+        return self.item.typed_mark(self.given), self.item.shown(self.given).get("comment", "")
 
     @property
     def questions(self) -> list[str]:
         """The reasons in the queue that a mark for this answer would settle."""
-        return self.item.questions(self.scope)
+        return self.item.questions(self.given)
 
     @property
     def adjustment(self) -> str:
-        """The points added to the whole assignment, which is also how a mark from the LMS is kept."""
-        points = self.item.shown(self.item.assignment.name).get("points", "").lstrip("'")
+        """The points added to the whole assignment."""
+        points = self.item.cells(self.item.assignment.name).get("points", "").lstrip("'")
         return points if spreadsheets.number(points) else ""
 
     @property
@@ -79,10 +79,12 @@ class Answer(NamedTuple):
 
 
 class Selection(NamedTuple):
-    """The answers of a group that a page preselects, and the mark and comment that they all have so far."""
+    """The answers of a group that a page preselects, and the comment that they all have so far.
+
+    Their mark is never filled in, because it would go to every answer that is selected next.
+    """
 
     answers: Sequence[Answer] = ()
-    mark: str = ""
     comment: str = ""
 
 
@@ -130,7 +132,7 @@ class Group:
         answers = [one for batch in self.batches[position : position + 1] for one in batch if not one.questions]
         decisions = {one.decision for one in answers}
         if len(decisions) == 1 and any(min(decisions)):
-            return Selection(answers, *min(decisions))
+            return Selection(answers, comment=min(decisions)[1])
         return Selection([one for one in answers if one.is_pending])
 
     def starting_at(self, position: int) -> list[Answer]:

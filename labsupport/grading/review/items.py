@@ -12,18 +12,15 @@ from labsupport.grading import resubmissions
 from labsupport.grading.assembly.attempts import Part
 from labsupport.grading.assembly.written import WrittenAnswer
 from labsupport.grading.collect import Notebook
+from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.changes_table import Cells, Key
-from labsupport.grading.intake.instructor import Lapsed, split_scope, with_version
+from labsupport.grading.intake.instructor import NO_CHANGE, split_scope, with_version
 from labsupport.grading.intake.submissions import HandIn
 from labsupport.grading.reasons import Kind, Reason, kind_of
-from labsupport.grading.results import HoldReason, Mark, Paper
+from labsupport.grading.results import Mark, Paper, Question
 from labsupport.grading.review.desk import Desk, scopes
 from labsupport.grading.term.submitted import short_hash
 from labsupport.node.verdict import Verdict
-
-AWARD_COLUMNS = ("mark", "points")
-# A new mark counts as the consent that these waiting marks need. See `term.ledger`.
-ENDED_BY_A_MARK = (HoldReason.LOWERED, HoldReason.STACKED, HoldReason.OVERWRITES)
 
 
 def link(page: str, **query: str) -> str:
@@ -58,6 +55,27 @@ class Answer(NamedTuple):
     def name(self) -> str:
         """The exercise's ID, with the labels."""
         return f"{self.mark.exercise.id} {self.labels}".strip()
+
+
+class Upload(NamedTuple):
+    """The versions that first came in one submission, which share the fields for its time and its lateness.
+
+    Attributes:
+        versions: Their results, by the scope of the line that the review writes for each.
+        suffix: Tells its fields from those of the learner's other uploads.
+        labels: Names the versions, or is empty if the learner has submitted only once.
+        questions: The reasons in the queue that its time would settle.
+    """
+
+    versions: tuple[tuple[str, Paper], ...]
+    suffix: str
+    labels: str
+    questions: tuple[str, ...]
+
+    @property
+    def lines(self) -> list[Key]:
+        """The keys of the lines that state its time or its lateness. One that names the version is first."""
+        return list(dict.fromkeys(key for _, version in self.versions for key in version.timing))
 
 
 def in_order(part: Paper) -> list[Paper]:
@@ -104,15 +122,13 @@ class Item:
         for version in (part, *part.others):
             [mark] = [one for one in version.marks if one.exercise.id == exercise]
             # Lines that were written by hand can give one answer two marks, and each of those needs its field.
-            own_mark = None if mark.change.is_limit else mark.change.mark
-            same.setdefault((mark.answer, own_mark), []).append((version, mark))
-        everything = [mark for pairs in same.values() for _, mark in pairs]
+            same.setdefault((mark.answer, mark.change.mark), []).append((version, mark))
         found: list[Answer] = []
         for pairs in same.values():
             best, mark = pairs[0]
             versions = sorted((version for version, _ in pairs), key=lambda one: one.number)
             taken = {one.scope for one in found}
-            scope = self._line_about(mark, taken) or self._free_scope(best, mark, everything, is_only=len(same) == 1)
+            scope = self._line_about(mark, taken) or (with_version(exercise, best.label) if best.label else exercise)
             labels = ", ".join(one.label for one in versions) if len(same) > 1 else ""
             counts = best is part
             can_win = not counts and any(own in resubmissions.contenders(part, one) for one, own in pairs)
@@ -125,31 +141,73 @@ class Item:
         keys.sort(key=lambda key: ("mark" not in self._desk.table.lines[key], not split_scope(key[1])[1]))
         return keys[0][1] if keys else ""
 
-    def _free_scope(self, version: Paper, mark: Mark, everything: list[Mark], is_only: bool) -> str:
-        """Return the scope for an answer that no line is about. It names the version only if that is needed."""
-        exercise = mark.exercise.id
-        line = self.cells(exercise)
-        if not version.label or (is_only and not line):
-            return exercise
-        is_about_another = any(self.key(exercise) in one.change.subject_of for one in everything)
-        # Added points, an excuse, and a mark whose version is gone are shown with the answer that counts.
-        if mark is everything[0] and line.keys() & AWARD_COLUMNS and not is_about_another:
-            return exercise
-        return with_version(exercise, version.label)
-
     def needs_mark(self, answer: Answer) -> bool:
         """Return whether the queue asks about an answer."""
         if not self.paper or not self.paper.open:
             return False
-        for lapsed in (one for one in self.paper.lapsed if one.subject == answer.mark.exercise.id):
-            if not set(answer.work) <= set(lapsed.work) if lapsed.has_answer else answer.counts:
-                return True
-        return answer.can_win or (answer.counts and bool(answer.mark.open) and not answer.mark.is_decided)
+        return answer.can_win or (answer.counts and answer.mark.is_undecided) or bool(self.questions_on(answer))
 
-    def time_of(self, version: Paper) -> str:
-        """Return when a version was submitted, in the time zone of its deadline, or an empty string."""
-        time: datetime.datetime | None = version.submitted
-        return f"{time.astimezone((version.due or time).tzinfo):%Y-%m-%d %H:%M}" if time else ""
+    def questions_on(self, answer: Answer | None = None) -> list[Question]:
+        """Return the questions about earlier decisions that concern an answer, or else the whole assignment."""
+        everything = self.paper.questions if self.paper and self.paper.open else ()
+        if answer is None:
+            return [one for one in everything if not one.version]
+        return [one for one in everything if one.scope == answer.mark.exercise.id and one.version in answer.work]
+
+    def reasons_on(self, answer: Answer) -> list[str]:
+        """Return the reasons in the queue that ask for the mark of a written answer in another version."""
+        labels = {one.label for one in answer.versions}
+        unread = [one for one in (self.paper.open if self.paper else ()) if kind_of(one) is Kind.UNREAD_VERSION]
+        return [
+            one
+            for one in unread
+            if isinstance(one, Reason)
+            and one.values["exercise"] == answer.mark.exercise.id
+            and one.values["version"] in labels
+        ]
+
+    @functools.cached_property
+    def uploads(self) -> list[Upload]:
+        """The learner's submissions that brought a new version. Sending the same file again adds none."""
+        together: dict[object, list[tuple[str, Paper]]] = {}
+        for part in (part for part in self.parts if part.files):
+            [lesson] = part.lesson.parts
+            subject = lesson if len(self.parts) > 1 else self.assignment.name
+            for version in in_order(part):
+                copies = [file for file in self.paper.submissions if file.work == version.version] if self.paper else []
+                file = min(copies, key=lambda one: (one.late, one.time.timestamp() if one.time else 0))
+                scope = with_version(subject, version.label) if version.label else subject
+                arrival = (file.source, file.late, file.time)
+                together.setdefault(arrival, []).append((scope, version))
+        found = []
+        for versions in together.values():
+            names = [scope.replace(",", "") if len(self.parts) > 1 else version.label for scope, version in versions]
+            reasons = {reason for _, version in versions for reason in version.reopened}
+            asked = [
+                one
+                for one in (self.paper.open if self.paper else ())
+                if one in reasons and kind_of(one) is Kind.NEEDS_TIME
+            ]
+            is_only = len(together) == 1
+            suffix = "" if is_only else f"-{names[0]}"
+            # The time of a file that was sent again must not be taken for the time that these fields ask for.
+            is_repeated = len(self.files) > len(versions) and len({(one.late, one.time) for one in self.files}) > 1
+            labels = ", ".join(names) if not is_only else "the first upload" if is_repeated else ""
+            found.append(Upload(tuple(versions), suffix, labels, tuple(asked)))
+        return found
+
+    def timing(self, upload: Upload, column: str) -> str:
+        """Return the text in an upload's field for the column submitted or late."""
+        return next(filter(None, (self._desk.table.lines.get(key, {}).get(column) for key in upload.lines)), "")
+
+    def time_of(self, time: datetime.datetime | None) -> str:
+        """Return a time of submission in the time zone of the deadline, or an empty string."""
+        return f"{time.astimezone((self.assignment.rules.due or time).tzinfo):%Y-%m-%d %H:%M}" if time else ""
+
+    def is_punctual(self, version: Paper) -> bool:
+        """Return whether it is known that a version was on time."""
+        is_flagged = any(file.work == version.version and file.canvas_file_id for file in self.files)
+        return not version.late and (bool(version.submitted and version.due) or is_flagged)
 
     def label_of(self, file: HandIn) -> str:
         """Return the label of a file's version, or an empty string if its lesson has no other version."""
@@ -157,10 +215,10 @@ class Item:
         return next((one.label for one in versions if one.version == file.work), "")
 
     def labels_of(self, key: Key) -> str:
-        """Return the labels of the answer that a line is about, unless its scope says the same."""
+        """Return the labels of the answer that a line is about, if the learner has several versions."""
         exercise, label = split_scope(key[1])
         labels = next((one.labels for one in self.answers_to(exercise) if key in one.mark.change.subject_of), "")
-        return "" if labels == label else labels
+        return labels or (label if any(part.others for part in self.parts) else "")
 
     def key(self, scope: str) -> Key:
         """Return the key of the learner's line for a scope. An existing line keeps its spelling of the name."""
@@ -176,45 +234,18 @@ class Item:
         """Return the learner's line for a scope, which may be empty."""
         return self._desk.table.lines.get(self.key(scope), {})
 
-    def lapsed(self, scope: str) -> Lapsed | None:
-        """Return the learner's mark or points for a scope, if they were given for other work and are in the queue."""
-        awards = self.paper.lapsed if self.paper else ()
-        return next((one for one in awards if (one.learner, one.scope) == self.key(scope)), None)
+    def shown(self, answer: Answer) -> Cells:
+        """Return the cells of the line about an answer. A line that was written for other work has none."""
+        return self.cells(answer.scope) if self.key(answer.scope) in answer.mark.change.subject_of else {}
 
-    def is_withheld(self, scope: str) -> bool:
-        """Return whether a line's mark or points were meant for other work, so that the form must not repeat them."""
-        cells = self.cells(scope)
-        if not self.paper or not cells.keys() & AWARD_COLUMNS:
-            return False
-        answer = self.answer(scope)
-        if answer and self.key(scope) in answer.mark.change.subject_of:
-            return False
-        if award := self.lapsed(scope):
-            return not award.is_harmless
-        if any(one.key == self.key(scope) for change in self.paper.changes for one in change.lapsed):
-            return True
-        is_for_exercise = split_scope(scope)[0] in self.assignment.ids
-        return "mark" in cells and is_for_exercise and not (answer and answer.mark.change.mark is not None)
-
-    def shown(self, scope: str) -> Cells:
-        """Return the cells of a line that its form shows."""
-        withheld = AWARD_COLUMNS if self.is_withheld(scope) else ()
-        return {name: text for name, text in self.cells(scope).items() if name not in withheld}
-
-    def questions(self, scope: str) -> list[str]:
+    def questions(self, answer: Answer) -> list[str]:
         """Return the reasons in the queue that a mark for an answer would settle."""
         paper = self.paper
-        answer = self.answer(scope)
-        if not paper or not paper.open or not answer:
+        if not paper or not paper.open:
             return []
-        found = [hold.message for hold in paper.holds if hold.reason in ENDED_BY_A_MARK]
+        found: list[str] = [one.reason for one in self.questions_on(answer)]
         if answer.mark.open in paper.open and not answer.mark.is_by_hand:
             found.append(answer.mark.open)
-        if answer.mark.earned:  # Only a deduction reaches the other versions.
-            found += [reason for reason in paper.open if kind_of(reason) is Kind.OTHER_VERSION]
-        for reason in dict.fromkeys([*paper.open, *(hold.message for hold in paper.holds)]):
-            if isinstance(reason, Reason) and split_scope(reason.values.get("scope", ""))[0] == answer.mark.exercise.id:
-                found.append(reason)
         return found
 
     def cells_run(self, answer: Answer) -> tuple[Part, ...]:
@@ -255,10 +286,25 @@ class Item:
                 questions.pop((mark.exercise.id.partition(".")[0], mark.written.cell), None)
         return [(question, list(files.values())) for question, files in questions.values()]
 
-    def typed_mark(self, scope: str) -> str:
-        """Return the text in an exercise's field for the mark."""
-        cells = self.shown(scope)
-        return "EX" if cells.get("points", "").lower().startswith("ex") else cells.get("mark", "")
+    def typed_mark(self, answer: Answer) -> str:
+        """Return the text in an answer's field for the mark."""
+        return "EX" if self.excuses(answer.mark.exercise.id) else self.shown(answer).get("mark", "")
+
+    def excuses(self, exercise: str) -> list[Key]:
+        """Return the keys of the learner's lines that excuse an exercise."""
+        own = (exercise, *self._desk.term.changes.versioned.get(exercise, ()))
+        return [
+            key
+            for scope in own
+            for key in self._keys(scope)
+            if self._desk.term.changes.table.lines.get(key, NO_CHANGE).excused
+        ]
+
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether the learner's own line confirms the mark for the present work."""
+        has_zero = spreadsheets.number(self.cells(self.assignment.name).get("points", "")) == 0
+        return has_zero and (not self.paper or self.paper.change.confirmed)
 
     @property
     def submitters(self) -> list[str]:
@@ -281,10 +327,16 @@ class Item:
         shown: object
         if scope:
             answer = self.answer(scope)
-            shown = [scope, answer and answer.work, self.cells(scope), self.questions(scope)]
+            shown = [
+                scope,
+                answer and answer.work,
+                self.cells(scope),
+                self.cells(split_scope(scope)[0]),
+                answer and self.questions(answer),
+            ]
         else:
             fields = [(one.scope, one.work, one.mark.earned) for one in self.answers]
-            shown = [self.lines, fields, paper and (paper.points, paper.held, paper.lapsed)]
+            shown = [self.lines, fields, paper and (paper.points, paper.holds, paper.questions)]
         return short_hash(self.owner.name, self.assignment.name, work, shown)
 
     @property

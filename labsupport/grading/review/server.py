@@ -18,11 +18,12 @@ import tornado.netutil
 import tornado.web
 
 from labsupport.errors import LabError, LearnerError
-from labsupport.grading.review import forms, views
+from labsupport.grading.review import export, forms, views
 from labsupport.grading.review.desk import Busy, Desk
 
 LOOPBACK = "127.0.0.1"
 MAX_FORM_BYTES = 10_000_000
+ACTIONS = forms.ACTIONS | export.ACTIONS
 LOCK_ATTEMPTS = 20  # Another assistant's server holds the lock only briefly.
 LOCK_INTERVAL_S = 0.1
 ASSETS = {"review.js": "text/javascript", "drafts.js": "text/javascript", "review.css": "text/css"}
@@ -97,10 +98,10 @@ class _Handler(tornado.web.RequestHandler):
             self.redirect(f"/{token}/queue")
 
     async def post(self, token: str, action: str) -> None:
-        if action not in forms.ACTIONS:
+        if action not in ACTIONS:
             raise tornado.web.HTTPError(404)
         await self._respond(
-            lambda: forms.ACTIONS[action](self._desk, self._form())._asdict(), lambda message: {"message": message}
+            lambda: ACTIONS[action](self._desk, self._form())._asdict(), lambda message: {"message": message}
         )
 
     def _form(self) -> forms.Form:

@@ -15,14 +15,14 @@ from labsupport.grading import records
 from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.reasons import Reader, worded
-from labsupport.grading.reports import imports, pages, prose
+from labsupport.grading.reports import differences, pages, prose
 from labsupport.grading.reports.upload import some
-from labsupport.grading.results import Export, Mark
-from labsupport.grading.review import forms, groups, items, listings
+from labsupport.grading.results import Export, Mark, Status
+from labsupport.grading.review import export, forms, groups, items, listings
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.early_stops import stops_early
 from labsupport.grading.review.forms import Form
-from labsupport.grading.term import reviewed
+from labsupport.grading.term import exporting, reviewed
 from labsupport.node.verdict import Verdict
 from labsupport.view.cards import VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
@@ -35,7 +35,7 @@ DESCRIPTIONS = {
     "submitted": "submitted {}",
     "late": "late: {}",
     "belongs_to": "written by {}",
-    "accept": "waiting mark {} accepted",
+    "accept": "export the mark {} once",
     "comment": "“{}”",
 }
 
@@ -67,22 +67,41 @@ def exports(desk: Desk) -> list[Export]:
 
 
 def _export(desk: Desk, query: Form) -> str:
-    in_doubt = {}
-    for name, table in desk.term.ledger.canvas.tables.items():
-        if name in query["ask"].split(",") and table.rows and not desk.exported:
-            in_doubt[name] = imports.QUESTION.format(file=imports.file_name(name), written=table.written)
-    return _render("export", desk, files=exports(desk), in_doubt=in_doubt)
+    """Render the step of an export that the query names. Without one, the page asks for a new gradebook."""
+    if query["written"] and desk.exported:
+        return _render("exported", desk, results=desk.exported, files=exports(desk), same_file=exporting.SAME_FILE)
+    found = desk.compared()
+    is_compared = bool(desk.given) and query["gradebook"] == desk.term.lists.name
+    return _render(
+        "differences" if is_compared else "export",
+        desk,
+        results=found,
+        stamp=export.stamp(found),
+        differences=differences,
+        kept_mark=export.kept_mark,
+        Status=Status,
+    )
 
 
 def _queue(desk: Desk, query: Form) -> str:
-    held, stamp = forms.waiting(desk)
     marks = [mark for papers in desk.papers.values() for paper in papers.values() for mark in paper.marks]
-    return _render("queue", desk, held=held, stamp=stamp, early_stops=sum(map(stops_early, marks)))
+    return _render("queue", desk, blanks=_blanks(desk), early_stops=sum(map(stops_early, marks)))
+
+
+def _blanks(desk: Desk) -> list[items.Item]:
+    """Return the work that has a blank written answer beside code with a comment, which may hold that answer."""
+    found = []
+    for assignment, papers in desk.papers.items():
+        for learner, paper in papers.items():
+            is_blank = any(one.written and not (one.is_by_hand or one.change) for one in paper.marks)
+            if is_blank and any("#" in one.code for one in paper.marks):
+                found.append(items.Item(desk, learner, assignment))
+    return found
 
 
 def _mark(desk: Desk, query: Form) -> str:
     item = items.Item(desk, query["learner"], query["assignment"])
-    cells = item.shown(item.assignment.name)
+    cells = item.cells(item.assignment.name)
     points = cells.get("points", "")
     papers = desk.papers[item.assignment.name]
     # The author of an unidentified file is most likely a learner who seems to have submitted nothing.
@@ -94,10 +113,9 @@ def _mark(desk: Desk, query: Form) -> str:
         paper=item.paper,
         cells=cells,
         above_maximum=forms.ABOVE_MAXIMUM,
-        needs_time=bool(item.paper and item.paper.needs_time),
         is_excused=points.lower() in instructor.EXCUSED,
-        is_confirmed=spreadsheets.number(points) == 0 and "late" not in cells,
-        late=instructor.LATE.get(cells.get("late", "").lower()),
+        added=points if spreadsheets.number(points.lstrip("'")) else "",
+        lateness=lambda text: instructor.LATE.get(text.lower()),
         absent=some([name for name in authors if name not in papers or not papers[name].files]),
         authors=[name for name in authors if name != item.owner.name],
     )
@@ -158,8 +176,10 @@ def _for_browser(text: str) -> str:
     return worded(text, Reader.BROWSER)
 
 
-def _described(cells: Cells) -> str:
+def _described(cells: Cells, scope: str = ".") -> str:
     words = dict(DESCRIPTIONS)
+    if not instructor.is_exercise(scope):
+        words["mark"] = "final mark {}"
     if cells.get("points", "").lower() in instructor.EXCUSED:
         words["points"] = "excused"
     elif spreadsheets.number(cells.get("points", "")) == 0:
@@ -171,7 +191,7 @@ def _described(cells: Cells) -> str:
 def _removals(key: Key, cells: Cells) -> list[tuple[str, str]]:
     """Return each value of a line in words, with the value of the form that removes it."""
     values = [forms.Value(*key, name, cells[name]) for name in DESCRIPTIONS if name in cells]
-    return [(_described({one.column: one.text}), records.dumps(one)) for one in values]
+    return [(_described({one.column: one.text}, key[1]), records.dumps(one)) for one in values]
 
 
 def _verdict(mark: Mark, is_in_group: bool) -> Markup:
@@ -200,6 +220,7 @@ def _environment() -> jinja2.Environment:
         "reason": lambda text: as_sentence(_for_browser(text)),
         "label_and_text": label_and_text,
         "described": _described,
+        "reasons_on": lambda answer, item: item.reasons_on(answer),
         "verdict": _verdict,
         "plain_card": _plain_card,
         "stops_early": stops_early,
@@ -208,5 +229,11 @@ def _environment() -> jinja2.Environment:
         "markdown": prose.markdown,
     }
     environment.filters = {**environment.filters, **own}
-    environment.globals = {**environment.globals, "link": items.link, "in_order": items.in_order, "task": listings.task}
+    environment.globals = {
+        **environment.globals,
+        "link": items.link,
+        "in_order": items.in_order,
+        "split_scope": instructor.split_scope,
+        "task": listings.task,
+    }
     return environment

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from labsupport.grading import dates
 from labsupport.grading.intake.roster import Roster
 from labsupport.grading.policy.rules import Assignment, Policy
-from labsupport.grading.results import Hold, HoldReason, Paper, Results
+from labsupport.grading.results import Paper, Results
 
 MINUTE = datetime.timedelta(minutes=1)  # The worksheet's times have no seconds.
 HOUR = datetime.timedelta(hours=1)
@@ -161,11 +161,12 @@ def hold_back(results: Results, questions: Sequence[Question]) -> Results:
 
     def held(paper: Paper, keys: set[str]) -> Paper:
         name = paper.lesson.name
-        is_decided = paper.change.late is not None or paper.change.accepted == paper.exported_points
+        is_decided = paper.change.confirmed or paper.change.final is not None
+        is_decided |= any(change.late is not None for change in paper.changes)
         if keys.isdisjoint(affected.get(name, ())) or is_decided or paper.excused:
             return paper
         message = f"the mark depends on the deadline of {name}, on which Moodle and term.toml disagree"
-        return dataclasses.replace(paper, holds=(Hold(HoldReason.DEADLINE, message),))
+        return dataclasses.replace(paper, holds=(message,))
 
     learners = []
     for learner in results.learners if questions else ():

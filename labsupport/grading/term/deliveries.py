@@ -1,147 +1,208 @@
-"""Record the comments and totals that go to an LMS, and tell the exports what the LMS already has."""
+"""Compare the marks with a gradebook that the instructor has just downloaded, and choose the rows to export.
+
+The ledger remembers the marks that were written since the last one that a gradebook showed. That tells the grader's own
+marks in the LMS from those that a person has typed there:
+
+    The LMS shows                            The row is
+    the present mark                         left out
+    nothing, or a remembered mark below it   written
+    a remembered mark above it               lower, and written only if chosen
+    anything else                            typed, and written only if chosen
+
+No file can prove that it is fresh, and Canvas imports a stale row without a question. A repeated command often has an
+old gradebook, so unless the instructor says otherwise, Canvas may already have the last mark that was written. Moodle
+skips a stale row itself.
+"""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
-from pathlib import Path
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
 
 from labsupport.grading import records
-from labsupport.grading.collect import Notebook
-from labsupport.grading.gradebook import NOTHING_SUBMITTED, Filed, Folder
-from labsupport.grading.intake.lms_names import System
-from labsupport.grading.intake.roster import Roster
 from labsupport.grading.intake.spreadsheets import number
-from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports import canvas, comments, moodle, tables
-from labsupport.grading.reports.comments import Comment
-from labsupport.grading.reports.upload import Delivered, some
-from labsupport.grading.results import Learner, Paper, Results
-from labsupport.grading.term.ledger import ROUNDING, Ledger, Row
+from labsupport.grading.reports import comments
+from labsupport.grading.reports.differences import is_of_group
+from labsupport.grading.reports.upload import Import
+from labsupport.grading.results import Difference, Paper, Status
+from labsupport.grading.term.ledger import Ledger, Row, Score
 from labsupport.grading.term.selection import ALL, Selection
-from labsupport.grading.term.submitted import short_hash
-from labsupport.grading.verdicts import Verdicts
-from labsupport.node.verdict import Outcome, Verdict
+
+ROUNDING = 0.0051  # Exports have two decimals.
+FIRST_MARK = "first mark"
+UNCHANGED = "unchanged since the last export"
+LATE_ATTEMPT = "Canvas deducts for the late attempt, also from the points that were earned on time"
 
 
-def adopt_earlier_exports(ledger: Ledger, results: Results, out: Path) -> None:
-    """Add the comments and totals in the tables of a release that did not record them, before they are rewritten."""
-    if ledger.has_deliveries:
-        return
-    ledger.has_deliveries = True
-    for row in tables.read_csv(out / canvas.TOTALS)[2:]:
-        if (total := number(row[-1])) is not None:
-            ledger.totals[row[1] or row[0]] = (total,)
-    for assignment in results.lessons:
-        rows = tables.read_csv(out / moodle.file_name(assignment))
-        cells = [(row, cell) for row in rows for cell in row if comments.VERDICT_LINE.match(cell)]
-        by_number = {re.sub(r"\D", "", row[0]): cell for row, cell in cells}
-        by_name = {row[1]: cell for row, cell in cells}
-        for learner, paper in results.papers(assignment):
-            participant = next((file.lms.id for file in paper.files if file.lms and not file.is_shared), "")
-            if cell := (participant and by_number.get(participant)) or by_name.get(learner.name):
-                _remember(ledger, learner, paper, comments.of_earlier_release(cell))
+class Consent(NamedTuple):
+    """What the instructor has chosen for one export.
 
-
-def _remember(ledger: Ledger, learner: Learner, paper: Paper, comment: Comment) -> None:
-    rows = ledger.rows[learner.name]
-    row = rows[paper.lesson.name]
-    if row.comments[-1:] != (comment,):
-        others = [one for one in row.comments if one != comment]
-        rows[paper.lesson.name] = records.replace(row, comments=(*others, comment))
-
-
-def of_marks(
-    ledger: Ledger,
-    previous: Mapping[str, Mapping[str, Row]],
-    results: Results,
-    filed: Filed,
-    verdicts: Verdicts,
-    sheets: Mapping[str, moodle.Sheet],
-) -> dict[tuple[str, str], Delivered]:
-    """Record the comments on the final marks. Return what the LMS has of each mark, by learner and assignment.
-
-    Args:
-        previous: The ledger's rows before this run's marks were entered.
+    Attributes:
+        accepted: The marks that ``--accept`` or the policy names.
+        rows: The `Difference.key` of each row that was chosen on the Export page.
+        is_fresh: Whether the gradebook is known to be newer than the last import.
     """
-    found = {}
-    for assignment, folders in filed.folders:
-        by_name = {owner.name: folder for owner, folder in folders.items()}
-        papers = results.papers(assignment)
-        is_for_moodle = assignment.name in sheets or any(
-            file.system is System.MOODLE for _, paper in papers for file in paper.files
-        )
-        for learner, paper in papers:
-            if not paper.is_final:
-                continue
-            earlier = []
-            if is_for_moodle:
-                _remember(ledger, learner, paper, comments.of(paper))
-                earlier.append(_verdict_lines(assignment, by_name.get(learner.name, Folder()), verdicts))
-            row = ledger.rows[learner.name][assignment.name]
-            delivered = Delivered(row.is_in_lms, (*earlier, *row.comments))
-            if is_for_moodle:
-                row = _with_offer(row, sheets.get(assignment.name), learner, paper, delivered)
-                ledger.rows[learner.name][assignment.name] = row
-            old = previous.get(learner.name, {}).get(assignment.name, Row())
-            found[learner.name, assignment.name] = delivered._replace(
-                is_revised=len(row.offered) > 1,
-                is_repeated=old.exported[-1:] == row.exported[-1:],
-                is_replacing=not set(row.overwritten) <= set(old.overwritten),
-            )
-    return found
+
+    accepted: Selection
+    rows: Collection[str] = ()
+    is_fresh: bool = False
 
 
-def _with_offer(row: Row, sheet: moodle.Sheet | None, learner: Learner, paper: Paper, delivered: Delivered) -> Row:
-    """Return a row that records this run's export to Moodle. It forgets those that a later worksheet accounts for."""
-    time = moodle.last_modified(sheet, learner)
-    offered = row.offered if time == row.offered_at else ()
-    if moodle.needs_row(sheet, learner, paper, delivered):
-        if row.offered_at is None and len(row.exported) > 1:
-            offered = ("",)  # An earlier release has exported another mark, perhaps from this worksheet.
-        offered = tuple(dict.fromkeys([*offered, short_hash(repr(row.comments[-1]))]))
-    return records.replace(row, offered_at=time, offered=offered)
+def choose(ledger: Ledger, imports: Sequence[Import], consent: Consent) -> None:
+    """Give each row of the gradebook for this export its status, and decide whether it is written."""
+    pairs = [(table, row) for table in imports for row in table.rows if row.is_listed]
+    held: set[str] = set()
+    # The marks come first, because a learner's term total waits for each of them.
+    for table, row in sorted(pairs, key=lambda pair: pair[1].paper is None):
+        # The file of an interrupted export may never have been written.
+        is_fresh = consent.is_fresh or table.skips_stale_rows or row.key in ledger.unfinished
+        known = ledger.rows[row.learner][row.assignment] if row.paper else _of_total(ledger, row)
+        row.status = _status(row, known, is_fresh)
+        row.is_typed = row.status is Status.TYPED and not _has_own_mark(row, known)
+        row.why = _why(row, known)
+        if row.status is Status.WRITTEN_BEFORE:
+            row.is_written = is_fresh
+        elif row.status is Status.SAME:
+            row.is_written = row.needs_comment
+        else:
+            row.is_written = row.status is Status.NEW or _is_chosen(row, known, consent)
+        if row.paper and row.is_unchosen:
+            held.add(row.learner)
+        elif not row.paper and row.learner in held:
+            row.is_written = False
 
 
-def _verdict_lines(assignment: Assignment, folder: Folder, verdicts: Verdicts) -> Comment:
-    """Return the lines that an earlier release would have exported for any version of a learner's work."""
-    found = [(one, Verdict(one, Outcome.NOT_STARTED, NOTHING_SUBMITTED)) for one in assignment.ids]
-    found += [
-        (answer.exercise, verdicts.judged(one, answer, assignment.rules.seed_failures, assignment.rules.partial)[0])
-        for one in folder.submissions
-        if isinstance(one, Notebook)
-        for answer in one.exercises
-        if answer.exercise in assignment.ids
-    ]
-    return Comment(lines=tuple(comments.verdict_line(*pair) for pair in found))
+def _of_total(ledger: Ledger, row: Difference) -> Row:
+    """Return what is remembered of a term total, in the form in which it is remembered of a mark."""
+    return Row(exported=tuple(Score(percent, 100) for percent in ledger.totals.get(_student(row), ())))
 
 
-def of_totals(
-    ledger: Ledger, results: Results, roster: Roster, accepted: Selection
-) -> tuple[dict[tuple[str, str], Delivered], list[str]]:
-    """Record the term totals. Return what Canvas has of each, and a warning if some were typed there."""
-    found = {}
-    typed = []
-    column = canvas.totals_column(roster)
-    for learner in results.learners if results.has_totals and not roster.worksheet else ():
-        if learner.percent is None:
+def _student(row: Difference) -> str:
+    name, canvas_id = row.cells[:2]
+    return canvas_id or name
+
+
+def _score(row: Difference) -> Score:
+    return Score(row.points, row.paper.lesson.points if row.paper else 100)
+
+
+def _in_lms(row: Difference, score: Score) -> float:
+    """Return a mark in the LMS's points."""
+    return score.points / score.of * _score(row).of * row.factor
+
+
+def _shows(row: Difference, score: Score) -> bool:
+    value = number(row.shown)
+    return value is not None and abs(value - _in_lms(row, score)) < ROUNDING * max(1.0, row.factor)
+
+
+def _since_last_seen(row: Difference, known: Row) -> tuple[Score, ...]:
+    """Return the remembered marks without those that precede the one in the LMS, which only a person would put back.
+
+    Moodle's comment shows which mark was uploaded, even if that was edited afterward.
+    """
+    seen = [index for index, one in enumerate(known.exported) if _shows(row, one) or one.points == row.explained]
+    return known.exported[max(seen, default=0) :]
+
+
+def _status(row: Difference, known: Row, is_fresh: bool) -> Status:
+    score = _score(row)
+    remembered = _since_last_seen(row, known)
+    is_last = remembered[-1:] == (score,)
+    is_deducted = _is_deducted(row, remembered)
+    has_own_mark = _has_own_mark(row, known)
+    # Canvas may have a later mark than its gradebook shows.
+    assumed = remembered[-1:] if not is_fresh and (has_own_mark or not row.shown) else ()
+    if _shows(row, score) and assumed in ((), (score,)):
+        return Status.SAME
+    if is_deducted and is_last and row.shown != known.lms_text:
+        return Status.SAME
+    if row.shown and (not has_own_mark or _has_late_attempt(row.paper)):
+        return Status.TYPED
+    # After the LMS's own deduction, only the last mark that was written can be compared with the new one.
+    before = [one for one in remembered if _shows(row, one)] or (remembered[-1:] if is_deducted else ())
+    is_lower = any(_in_lms(row, one) > _in_lms(row, score) + ROUNDING for one in (*before, *assumed))
+    if is_lower and row.paper:  # A total follows its marks, and falls whenever a new one is below it.
+        return Status.LOWER
+    return Status.WRITTEN_BEFORE if is_last else Status.NEW
+
+
+def _has_own_mark(row: Difference, known: Row) -> bool:
+    remembered = _since_last_seen(row, known)
+    return _is_deducted(row, remembered) or any(_shows(row, one) for one in remembered)
+
+
+def _is_deducted(row: Difference, remembered: Sequence[Score]) -> bool:
+    """Return whether the LMS's mark may be a remembered one after the LMS's own late penalty."""
+    paper = row.paper
+    value = number(row.shown)
+    if value is None or not paper or not paper.lesson.rules.lms_deducts:
+        return False
+    is_late = paper.late or any(file.late for file in paper.submissions)
+    return is_late and any(value < _in_lms(row, one) - ROUNDING for one in remembered)
+
+
+def _has_late_attempt(paper: Paper | None) -> bool:
+    """Return whether Canvas's own penalty reaches punctual points, because it goes by the latest attempt's time."""
+    if not paper or not paper.lesson.rules.lms_deducts or not any(file.late for file in paper.submissions):
+        return False
+    punctual = {file.work for file in paper.submissions if file.canvas_file_id and not file.late}
+    versions = [version for part in paper.parts or (paper,) for version in (part, *part.others)]
+    return any(version.points for version in versions if version.version in punctual)
+
+
+def _why(row: Difference, known: Row) -> str:
+    causes = list(known.causes) if row.shown or row.status is Status.LOWER else [FIRST_MARK]
+    if row.is_typed and known.exported[-1:] == (_score(row),):
+        causes = [UNCHANGED]
+    if row.paper and not row.paper.has_work:
+        causes = ["nothing was submitted"]
+    if row.status is Status.SAME:
+        return "only the comment is new" if row.needs_comment else ""
+    if row.status is Status.LOWER and not _shows(row, known.exported[-1]) and known.exported[-1] != _score(row):
+        causes.append(f"the last file had {round(_in_lms(row, known.exported[-1]), 2):g}")
+    if _has_late_attempt(row.paper):
+        causes.append(LATE_ATTEMPT)
+    return "; ".join(causes)
+
+
+def _is_chosen(row: Difference, known: Row, consent: Consent) -> bool:
+    paper = row.paper
+    if row.key in consent.rows:
+        return True
+    if not paper:
+        return consent.accepted.includes(row.learner, ALL)
+    if paper.change.accepted == row.points != known.accepted and known.exported[-1:] != (_score(row),):
+        return True
+    # A mark that was typed for a learner without a submission is usually for work that came in another way.
+    if row.status is Status.TYPED and not paper.change and (paper.is_stray or not paper.has_work):
+        return consent.accepted.names_learner(row.learner, row.assignment)
+    return consent.accepted.includes(row.learner, row.assignment)
+
+
+def record(ledger: Ledger, imports: Sequence[Import]) -> None:
+    """Remember what the gradebook shows, and the rows that `choose` has decided to write."""
+    rows = [row for table in imports for row in table.rows if row.is_listed]
+    unchosen = {(row.learner, row.assignment) for row in rows if row.is_unchosen}
+    ledger.unfinished = tuple(row.key for row in rows if row.is_written)
+    for row in rows:
+        known = ledger.rows[row.learner][row.assignment] if row.paper else _of_total(ledger, row)
+        score = _score(row)
+        # The members of a group share one record, and the LMS may have an older mark for some of them.
+        exported = known.exported if is_of_group(row) else _since_last_seen(row, known)
+        if row.is_written or row.status is Status.SAME:
+            exported = (*(one for one in exported if one != score), score)
+        if not row.paper:
+            ledger.totals[_student(row)] = tuple(one.points for one in exported)
             continue
-        key = learner.id or learner.name
-        known = ledger.totals.get(key, ())
-        shown = next((number(entry.row.cell(column.position)) for entry in learner.listed), None)
-        delivered = Delivered(is_repeated=known[-1:] == (learner.percent,))
-        if shown is not None and accepted.includes(learner.name, ALL) and shown not in known:
-            known = (shown, *known)
-            delivered = Delivered(is_replacing=True)
-        ledger.totals[key] = known = (*(one for one in known if one != learner.percent), learner.percent)
-        if shown is not None and all(abs(shown - one) > ROUNDING for one in known):
-            typed.append(learner.name)
-            delivered = Delivered(is_typed=True)
-        elif shown == learner.percent:
-            delivered = Delivered(has_mark=True)
-        found[learner.name, canvas.TOTALS] = delivered
-    warning = (
-        f"These learners keep the term total that was entered in Canvas: {some(typed)}. "
-        "To replace it, pass --accept with the learner's name."
-    )
-    return found, [warning] if typed else []
+        is_unchosen = (row.learner, row.assignment) in unchosen
+        known = records.replace(known, exported=exported, accepted=row.paper.change.accepted, is_unchosen=is_unchosen)
+        if row.status is Status.SAME:
+            known = records.replace(known, causes=())
+        elif row.is_written:
+            known = records.replace(known, lms_text=row.shown)
+        ledger.rows[row.learner][row.assignment] = known
+    for table in (table for table in imports if table.skips_stale_rows):
+        for row in (row for row in table.rows if row.is_written or row.status is Status.SAME):
+            assert row.paper is not None
+            ledger.remember_comment(row.learner, row.assignment, comments.of(row.paper))

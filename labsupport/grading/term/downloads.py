@@ -15,21 +15,18 @@ import hashlib
 import os
 import re
 import shutil
-import zipfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
-from labsupport.grading import records
+from labsupport.grading import record_paths, records
 from labsupport.grading.intake import archives, lms_names, submissions
-from labsupport.grading.intake.names import printable
 from labsupport.grading.intake.roster import NO_ROSTER
 
-RECORD = "record"
 MANIFEST = "download.json"
 # This matches hidden files, and the copies in another results folder.
-IGNORED = re.compile(rf"(?:^|/)(?:\.[^/]*$|{RECORD}/(?:downloads|removed)/\w{{12}}/)")
+IGNORED = re.compile(rf"(?:^|/)(?:\.[^/]*$|(?:{record_paths.DOWNLOADS}|{record_paths.REMOVED})/\w{{12}}/)")
 BLOCK_BYTES = 1 << 20
 
 
@@ -78,7 +75,7 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
 
     def __init__(self, out: Path) -> None:
         self._out = out.resolve()
-        self._folder = self._out / RECORD / "downloads"
+        self._folder = self._out / record_paths.DOWNLOADS
         stored = [records.read(Download, path) for path in self._folder.glob(f"*/{MANIFEST}")]
         self._committed = {one.id: one for one in stored}
         self._current = dict(self._committed)
@@ -176,22 +173,12 @@ class Downloads(contextlib.AbstractContextManager["Downloads"]):
             if key in self._merged:
                 (self._folder / key / MANIFEST).unlink()
             else:
-                target = self._folder.with_name("removed") / key
+                target = self._out / record_paths.REMOVED / key
                 target.parent.mkdir(exist_ok=True)
                 shutil.rmtree(target, ignore_errors=True)
                 (self._folder / key).rename(target)
         self._committed = dict(self._current)
         self._delete_uncommitted()
-
-
-def file_names(places: Sequence[str], out: Path) -> Iterator[str]:
-    """Yield the paths of the files in these folders and zip files. They show how the learners spell their names."""
-    for origin, source, names, is_archive in _batches(places, out):
-        yield from map(printable, [source.name, *names])
-        if is_archive and origin.is_file():
-            # The reader reports a damaged archive later.
-            with contextlib.suppress(Exception), zipfile.ZipFile(origin) as archive:
-                yield from map(printable, archive.namelist())
 
 
 def _batches(places: Sequence[str], out: Path) -> Iterator[tuple[Path, Path, list[str], bool]]:

@@ -52,9 +52,7 @@ class Earlier:
         self.carried: list[Carried] = []
         learners = self._grades.get("learners", ())
         ids = [row[1] for row in read_csv(self.folder / "grades.csv")[1:]]
-        canvas_rows = [
-            row for rows in (*self._canvas.values(), read_csv(self.folder / canvas.COMBINED)) for row in rows
-        ]
+        canvas_rows = [row for rows in (*self._canvas.values(), read_csv(self.folder / "canvas.csv")) for row in rows]
         canvas_ids = {row[1] for row in canvas_rows if row[1].isdecimal()}
         participants = {
             (row[1], path.stem[-2:]): found[0]
@@ -177,6 +175,7 @@ class Earlier:
                 verdicts={mark["id"]: one.earned[mark["id"]] for mark in paper["exercises"]},
                 late_percent=percent if one.hand_in.late else 0,
                 exported=() if state or not maximum else (score,),
+                reported=0 if state else score.points,
             )
         return Ledger(dict(rows))
 

@@ -10,8 +10,9 @@ from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
 from labsupport.grading import collect
 from labsupport.grading.collect import Notebook, Refused
+from labsupport.grading.decisions import Decisions
 from labsupport.grading.gradebook import Carried, Filed, Folder
-from labsupport.grading.intake.instructor import CHANGES, Adjustments
+from labsupport.grading.intake.instructor import CHANGES
 from labsupport.grading.intake.lms_names import System
 from labsupport.grading.intake.names import Match, NameIndex
 from labsupport.grading.intake.roster import Entry
@@ -58,7 +59,7 @@ class Filing:
         downloads: Iterable[Download],
         lists: ClassLists,
         lessons: Mapping[str, Lesson],
-        changes: Adjustments,
+        changes: Decisions,
         pinned: Mapping[str, str],
     ) -> None:
         self._submitted = submitted

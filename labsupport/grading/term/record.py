@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
-import functools
 import os
+import re
+import tempfile
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError
-from labsupport.grading import collect, dates
+from labsupport.files import write_atomically
+from labsupport.grading import bases, collect, dates, record_paths
+from labsupport.grading.decisions import Decisions
 from labsupport.grading.gradebook import Carried, Filed, Gradebook
-from labsupport.grading.intake import instructor, mark_tables, spreadsheets, table_text
-from labsupport.grading.intake.changes_table import ChangesTable
+from labsupport.grading.intake import instructor, mark_tables
+from labsupport.grading.intake.changes_table import Cells, ChangesTable, Key
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.people import Addressees
 from labsupport.grading.intake.roster import Entry, Roster
@@ -23,21 +26,24 @@ from labsupport.grading.journal import FIRST_FORMAT, PLAN, REPORTED, WARNINGS, J
 from labsupport.grading.options import Options, assign
 from labsupport.grading.policy.file import PolicyFile
 from labsupport.grading.policy.rules import Assignment
-from labsupport.grading.reports import canvas, imports, moodle, summary, tables
-from labsupport.grading.reports.upload import Deliveries, LmsMark, Upload, some
-from labsupport.grading.results import Hold, Paper, Results
+from labsupport.grading.reports import canvas, moodle, summary
+from labsupport.grading.reports.upload import Import, some
+from labsupport.grading.results import Results
 from labsupport.grading.term import (
     anonymous,
+    answers,
     deadlines,
-    deliveries,
     earlier,
+    earlier_comments,
+    exporting,
     extensions,
     misplaced,
     reviewed,
     submitted,
 )
 from labsupport.grading.term.class_lists import ClassLists, name_of
-from labsupport.grading.term.downloads import Download, Downloads, file_names
+from labsupport.grading.term.deliveries import Consent
+from labsupport.grading.term.downloads import Download, Downloads
 from labsupport.grading.term.filing import Filing
 from labsupport.grading.term.ledger import Ledger
 from labsupport.grading.term.selection import Selection
@@ -46,12 +52,12 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.catalogue import lesson_of
 
 
-class Shown(NamedTuple):
-    """The learner and the previewed mark that a form has shown for a line, and the versions that have its answer."""
+class Draft(NamedTuple):
+    """The table of decisions with some edited lines, which is not stored yet."""
 
-    learner: str
-    paper: Paper
-    answer: tuple[str, ...] = ()
+    contents: bytes
+    table: ChangesTable
+    changes: instructor.Changes
 
 
 class Term:
@@ -65,8 +71,6 @@ class Term:
         reviewed: The values that the review has written among them.
         in_focus: The exercises that ``--learner`` and ``--regrade`` apply to.
         questions: After `read`, the deadlines on which the LMS and term.toml disagree.
-        delivered: After `results`, what the LMS already has.
-        for_canvas: After `results`, the tables for Canvas.
     """
 
     def __init__(
@@ -76,7 +80,6 @@ class Term:
         lessons: Mapping[str, Lesson],
         journal: Journal,
         downloads: Downloads,
-        places: Sequence[str] = (),
     ) -> None:
         self._out = out
         self._options = options
@@ -87,12 +90,9 @@ class Term:
         self._to_remove: list[str] = []
         self.in_focus: set[str] = set()
         self.questions: list[deadlines.Question] = []
-        self.delivered: Deliveries = {}
-        self.for_canvas = Upload()
         self._warnings: list[str] = []
         self._certain: Mapping[str, str] = {}
         self._tables: dict[str, mark_tables.MarkTable] = {}
-        self._sheets: dict[str, moodle.Sheet] | None = None
         self._file = PolicyFile(out)
         self._earlier = earlier.Earlier(out, lessons)
         stored = Ledger.read(out)
@@ -119,13 +119,11 @@ class Term:
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         kept = previous if is_same_list else ""
-        self.lists = ClassLists(out, class_list, kept, [*history, previous], file_names(places, out))
-        self._warnings += self.lists.warnings
-        # The list on record says nothing new, even if restoring a backup has given its file a later date.
-        has_arrived = bool(options.roster) or self.lists.name != previous
-        self._list_saved_at = _saved_at(class_list) if has_arrived and self.lists.current.is_canvas else 0.0
-        if options.roster and self._list_saved_at and self.lists.name != previous:
-            self._refuse_older_list(options.roster, previous)
+        self.lists = ClassLists(out, class_list, kept, [*history, previous])
+        if options.roster and options.chosen is not None:  # A browser's upload has no path but that of its copy.
+            self._file.set("class_list", value=f"{record_paths.CLASS_LISTS}/{self.lists.name}")
+            self.policy = self._file.policy(lessons)
+        self.bases = bases.read(out)
         self._begin(self.read_changes())
         self.reviewed = reviewed.Reviewed(out)
         # A run takes minutes, so the table is compared as it was when its decisions were read.
@@ -133,30 +131,13 @@ class Term:
         names = [*map(catalogue.name_of, lessons), *(one.name.zfill(2) for one in self.policy.assignments)]
         canvas.validate_choices(options.canvas_columns, names, self.lists.current)
 
-    def _refuse_older_list(self, path: Path, previous: str) -> None:
-        """Raise `LearnerError` if a Canvas list would hide the typed marks that a later list has shown."""
-        earlier = list(self.ledger.class_lists)
-        was_replaced = self.lists.name in earlier
-        # Another section's list may have come between this one and its successor.
-        successors = earlier[earlier.index(self.lists.name) + 1 :] if was_replaced else []
-        later = [self.lists[name] for name in (*successors, previous) if self.lists[name].is_canvas]
-        has_same_learners = any(one.counterpart(entry) for one in later for entry in self.lists.current.entries)
-        if has_same_learners and self.ledger.canvas.has_seen_later_list(self._list_saved_at, was_replaced):
-            raise LearnerError(
-                f"{path} is older than another list of these learners.",
-                cause="it lacks the marks that were typed in Canvas since, so an import could replace them",
-                do="pass their latest list, or download a fresh one",
-            )
-
-    def _begin(self, changes: instructor.Adjustments) -> None:
+    def _begin(self, changes: instructor.Changes) -> None:
         """Relate the decisions to a ledger that has just been read."""
         if not self.ledger.class_lists:  # Format 4 knew its learners only by name.
             entries = self.lists[self.ledger.class_list].entries
             self.ledger.people = {entry.name: entry.key for entry in entries if entry.name in self.ledger.rows}
-        self._stored_names = {*self.ledger.rows, *self.ledger.consents}
-        self.changes = changes
-        self.changes.addressees = Addressees(self.ledger.addressees, self.ledger.people)
-        self.changes.bound = self.ledger.decisions
+        self._stored_names = set(self.ledger.rows)
+        self.changes = Decisions(changes, self.bases, Addressees(self.ledger.addressees, self.ledger.people))
 
     def _path(self, stored: str) -> Path | None:
         return (self._out / stored).resolve() if stored else None
@@ -167,59 +148,47 @@ class Term:
         workbook = self._out / instructor.WORKBOOK
         return self._path(self.policy.changes) or (workbook if workbook.exists() else self._out / instructor.CHANGES)
 
-    def read_changes(self, draft: Path | None = None) -> instructor.Adjustments:
+    def read_changes(self, draft: Path | None = None) -> instructor.Changes:
         """Read the decisions from `changes_path`, or from a draft that has the same name in a folder of its own."""
         named = (draft or self.changes_path) if self.policy.changes else None
         folder = draft.parent if draft else self._out
-        return instructor.read_changes(folder, named, self.policy, self._lessons.values(), self.lists.spellings)
+        return instructor.read_changes(folder, named, self.policy, self._lessons.values())
 
     def table_of_changes(self, path: Path) -> ChangesTable:
         """Open the decisions in `changes_path`, or in a draft, for editing."""
-        return ChangesTable(path, self.policy, self.lists.spellings)
+        return ChangesTable(path, self.policy)
 
-    def use_changes(self, changes: instructor.Adjustments) -> None:
+    def use_changes(self, changes: instructor.Changes) -> None:
         """Replace the decisions after `read`. The new ones must name the same authors."""
-        changes.addressees = self.changes.addressees
-        changes.bound = self.ledger.decisions
-        changes.bind(self.changes.owners)
-        self.changes = changes
+        owners = self.changes.owners
+        self.changes = Decisions(changes, self.bases, self.changes.addressees)
+        self.changes.bind(owners)
 
-    def renew(
-        self,
-        changes: instructor.Adjustments,
-        columns: Mapping[tuple[str, str], Collection[str]],
-        shown: Mapping[tuple[str, str], Shown],
-    ) -> bool:
-        """Let these columns of some lines count as newly written. Return whether that has changed the ledger.
+    def draft(self, table: ChangesTable, lines: Mapping[Key, Cells]) -> Draft:
+        """Read the table with these lines as ``grade`` would, so that a mistake never reaches the real file."""
+        contents = table.edited(lines)
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, table.path.name)
+            path.write_bytes(contents)
+            try:
+                draft = Draft(contents, self.table_of_changes(path), self.read_changes(path))
+            except LearnerError as error:
+                raise LearnerError(re.sub(rf"{re.escape(str(path))}, line \d+:? ", "", str(error))) from None
+        draft.table.path = table.path
+        if lost := [key[0] for key, cells in lines.items() if cells and key not in draft.table.lines]:
+            raise LearnerError(
+                f"{table.path.name} cannot hold the name {lost[0]!r}.", do="rename the file, and grade it"
+            )
+        return draft
 
-        Args:
-            shown: What each line was written for. A new line is normally bound to the work in the ledger, but an
-                extension or a restored file can make a preview show other work, and a page shows several answers.
-        """
-        decisions: dict[str, tuple[str, ...] | None] = {}
-        for key, own in columns.items():
-            # Correcting a comment must not turn it into a comment on work that has arrived since.
-            identities = changes.identities(key, set(own) - {"comment"} if self.changes.has_comment(key) else own)
-            decisions |= dict.fromkeys(identities)
-            if identities and key in shown:
-                name, paper, answer = shown[key]
-                versions = (paper.work, answer or paper.counted)
-                row = self.ledger.rows.get(name, {}).get(paper.lesson.name)
-                has_choice = any(part.others for part in paper.parts or (paper,))
-                if has_choice or not row or (row.work, row.counted) != (paper.work, paper.counted):
-                    pairs = zip(changes.identities(key, ["mark"]), versions, strict=True)
-                    decisions |= {identity: bound for identity, bound in pairs if identity in identities}
-        # A new decision must not inherit the work of a removed line that named its learner in another way.
-        decisions |= dict.fromkeys(self.changes.under_former_names(decisions, changes))
-        accepting = {key for key, own in columns.items() if "accept" in own}
-        conflicts = {(name, paper.lesson.name): paper.lms_conflict for name, paper, _ in shown.values()}
-        accepted = {
-            (owner.name, scope): conflicts.get((owner.name, scope), "")
-            for scope in {scope for _, scope in accepting}
-            for owner in self.changes.owners
-            if any((name, scope) in accepting for name in (owner.name, *self.changes.spellings(owner, scope)))
-        }
-        return self.ledger.rebind(self._out, decisions, accepted)
+    def save_bases(self, table: ChangesTable | None) -> None:
+        """Store the work that each decision was made for, and forget that of the removed ones."""
+        lines = self.reviewed.lines.items() if table else ()
+        lost = {key for key, line in lines if table and reviewed.missing_from(line, table.lines.get(key, {}))}
+        in_use = self.changes.in_use(lost)
+        self.bases.clear()
+        self.bases.update(in_use)
+        bases.save(self._out, in_use)
 
     def set_rule(self, assignment: str, key: str, value: str | bool) -> None:
         """Store one setting of an assignment in term.toml for the next run, or raise `LearnerError` if it is wrong."""
@@ -385,13 +354,11 @@ class Term:
         self._counted = dict(self._lessons)
         return with_tour
 
-    def refile(self, changes: instructor.Adjustments, files: collect.Files) -> Filed:
+    def refile(self, changes: instructor.Changes, files: collect.Files) -> Filed:
         """Replace the decisions after `read` by ones that name other authors, and file the submissions again."""
-        is_identified = changes.sole_authors == self.changes.sole_authors
+        is_identified = Decisions(changes).sole_authors == self.changes.sole_authors
         if self.ledger.rows.keys() == self._stored_names:
-            changes.addressees = self.changes.addressees
-            changes.bound = self.ledger.decisions
-            self.changes = changes
+            self.changes = Decisions(changes, self.bases, self.changes.addressees)
         else:  # `recall` has moved rows to the previous authors.
             self.ledger = Ledger.read(self._out) or self.ledger
             self._begin(changes)
@@ -423,16 +390,17 @@ class Term:
         filed = self._with_tables(filed)
         self._certain = filing.certain
         self.recall(filed)
-        return misplaced.queued(filed, self.ledger, self.in_focus if self._options.regrade else ())
+        misplaced.queue(filed)
+        return filed
 
     def recall(self, filed: Filed) -> None:
         """Relate the work to the previous results, and to the options that name marks."""
         names = [assignment.name for assignment, _ in filed.folders]
         self._accepted = Selection("--accept", self._options.accept, filed.owners, names, self.policy.accept_changes)
         removed = {key for text in self._to_remove for key in self._former_learners(text)}
-        self.ledger.recall(filed, Selection("--reconfirm", self._options.reconfirm, filed.owners, names), removed)
-        regraded = self.in_focus if self._options.regrade else ()
-        self.ledger.recall_versions(filed, [one.id for one in self._downloads], regraded)
+        self._reconfirmed = Selection("--reconfirm", self._options.reconfirm, filed.owners, names)
+        self.ledger.recall(filed, removed)
+        self.ledger.recall_versions(filed, [one.id for one in self._downloads])
 
     def _with_tables(self, filed: Filed) -> Filed:
         """Read the tables of marks that exist so far, and add the assignments with tables to `filed`."""
@@ -443,7 +411,7 @@ class Term:
                 continue
             folders.append((assignment, {}))
             if path.exists() or assignment.name in self.ledger.rules:
-                table = mark_tables.read(path, assignment, filed.owners, self.changes.addressees, self.lists.spellings)
+                table = mark_tables.read(path, assignment, filed.owners, self.changes.addressees)
                 self._tables[assignment.name] = table
                 continue
             self._tables[assignment.name] = mark_tables.MarkTable()
@@ -560,32 +528,53 @@ class Term:
         now = datetime.datetime.now().astimezone()
         return Gradebook(verdicts, self.policy, self.changes, now, self.lists.current, self._tables)
 
-    def results(self, filed: Filed, verdicts: Verdicts, ask: imports.Ask) -> tuple[Results, dict[str, moodle.Sheet]]:
-        """Compute the marks and enter them into the ledger. Return them, and each assignment's Moodle worksheet.
+    def _marks(self, filed: Filed, verdicts: Verdicts, finds_similar: bool = False) -> Results:
+        found = self.gradebook(verdicts).results(filed, finds_similar)
+        return deadlines.hold_back(anonymous.without_totals(found), self.questions)
 
-        If `ask` raises an exception, nothing is stored.
-        """
-        gradebook = self.gradebook(verdicts)
-        found = deadlines.hold_back(anonymous.without_totals(gradebook.results(filed)), self.questions)
-        sheets = moodle.worksheets(found, self._worksheets())
-        for assignment in (one for one in found.lessons if one.name in sheets):
-            zone = deadlines.zone_of(sheets[assignment.name].roster, assignment, self.policy)
-            sheets[assignment.name] = sheets[assignment.name]._replace(zone=zone, date_order=self.policy.date_order)
+    @property
+    def is_unchecked(self) -> bool:
+        """Whether the stored marks come from an earlier format's rules, so that `results` has to compare them."""
+        return any(row.is_unchecked for rows in self.ledger.rows.values() for row in rows.values())
+
+    def _answer_questions(self, filed: Filed, verdicts: Verdicts) -> None:
+        """Write the decisions of `term.answers` into the table, all at once, so that an interruption loses none."""
+        before = table = self.table_of_changes(self.changes_path)
+        answerer = answers.Answerer(self.ledger, self._reconfirmed, filed.owners)
+        lines: dict[Key, Cells] = {}
+        contents = b""
+        while edits := answerer.edits(self._marks(filed, verdicts), self.changes):
+            for edit in edits:
+                lines[edit.key] = edit.applied_to(lines.get(edit.key, before.lines.get(edit.key, {})))
+            contents, table, changes = self.draft(before, lines)
+            self.use_changes(changes)
+            self.changes.decide(edits)
+        if table.lines == before.lines:
+            return
+        self.save_bases(table)
+        write_atomically(table.path, contents)
+        for key in lines:
+            self.reviewed.note(key, before.lines.get(key, {}), table.lines.get(key, {}))
+        self._table = table
+        if answerer.kept:
+            self._warnings.append(answers.KEPT.format(table=table.path.name, marks="; ".join(answerer.kept)))
+
+    def results(self, filed: Filed, verdicts: Verdicts) -> tuple[Results, list[Import]]:
+        """Compute the marks and enter them into the ledger. Return them, and the files for the LMS."""
+        if self._options.reconfirm or self.is_unchecked:
+            self._answer_questions(filed, verdicts)
+        found = self._marks(filed, verdicts, finds_similar=True)
+        if self._table:
+            self.reviewed.accept(self._losses(found), self._accepted.names, found)
+            found = reviewed.hold_back(found, self._losses(found), self.changes_path)
+        # A new line is bound to the work in the previous ledger, so that must not be replaced first.
+        self.save_bases(self._table)
         ledger = self.ledger
         self._report_newcomers(found)
-        previous = {name: dict(rows) for name, rows in ledger.rows.items()}
-        losses = self.reviewed.losses(self._table, self.changes, found.lessons) if self._table else []
-        lost = reviewed.holds(losses, self.changes_path)
-        found = ledger.enter(found, self._in_lms(found, sheets), self._accepted, gradebook.now, lost)
-        deliveries.adopt_earlier_exports(ledger, found, self._out)
-        totals, typed_totals = deliveries.of_totals(ledger, found, self.lists.current, self._accepted)
-        self.delivered = deliveries.of_marks(ledger, previous, found, filed, verdicts, sheets) | totals
-        choose = functools.partial(self._choose_rows, ask=ask)
-        self.for_canvas = canvas.upload(found, self.lists.current, self.delivered, choose)
+        found, imports = self._exported(found, ledger, filed, verdicts)
         decided = [paper for learner in found.learners for paper in learner.papers if any(paper.changes)]
         ids = {file.id for paper in decided for file in paper.submissions}
         ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
-        ledger.decisions = self.reviewed.bindings(losses) | self.changes.bindings
         ledger.class_list = self.lists.name
         ledger.class_lists = self.lists.history
         ledger.addressees = self.changes.addressees.found
@@ -595,70 +584,55 @@ class Term:
             mark_tables.create_if_missing(path)
         ledger.save(self._out)
         if self._table:
-            self.reviewed.settle(losses, found)
-            self.reviewed.follow(self.reviewed.lines, self._table, self.changes)
+            self.reviewed.follow(self.reviewed.lines, self._table)
             self.reviewed.save()
         plan = summary.plan(self.policy)
         is_validation = not self._named and (not found.learners or self._journal.get(PLAN, str) != repr(plan))
         found = dataclasses.replace(
             found,
-            problems=(*self._warnings, *self._encodings(), *found.problems, *typed_totals),
+            problems=(*self._warnings, *found.problems),
             unresolved=(*map(str, self.questions), *found.unresolved),
             changes=ledger.history[self._journal.get(REPORTED, int) or 0 :],
             changes_file=str(self._path(self.policy.changes) or ""),
             known_warnings=self._journal.get(WARNINGS, tuple[str, ...]) or (),
             plan=plan if is_validation else (),
         )
-        return found, sheets
+        return found, imports
 
-    def _encodings(self) -> list[str]:
-        """Return a warning for each table of decisions or marks that is not in Unicode."""
-        warnings = []
-        for path in (self.changes_path, *(self._path(one.rules.marks) for one in self.policy.assignments)):
-            if path and path.is_file() and (decoded := spreadsheets.as_text(path, self.lists.spellings)):
-                warnings += table_text.note(path, decoded)
-        return warnings
+    def _losses(self, found: Results) -> list[reviewed.Loss]:
+        return self.reviewed.losses(self._table, self.changes, found.lessons) if self._table else []
 
-    def _choose_rows(
-        self, columns: Mapping[str, imports.Marks], ask: imports.Ask
-    ) -> tuple[Mapping[str, imports.Table], Collection[str]]:
-        """Act as a `canvas.Choose`."""
-        record = self.ledger.canvas
-        if record.exported_at is None:
-            record.adopt(columns, exported_at=_saved_at(self._out / tables.JSON_FILE))
-        return record.tables, record.export(columns, self._list_saved_at, ask)
+    def _exported(
+        self, found: Results, ledger: Ledger, filed: Filed, verdicts: Verdicts
+    ) -> tuple[Results, list[Import]]:
+        """Enter the marks into a ledger, and plan their export."""
+        options = self._options
+        sheets = moodle.worksheets(found, self._worksheets())
+        for assignment in (one for one in found.lessons if one.name in sheets):
+            zone = deadlines.zone_of(sheets[assignment.name].roster, assignment, self.policy)
+            sheets[assignment.name] = sheets[assignment.name]._replace(zone=zone, date_order=self.policy.date_order)
+        ledger.enter(found, datetime.datetime.now().astimezone())
+        earlier_comments.adopt_exports(ledger, found, self._out)
+        comments = earlier_comments.known(ledger, filed, verdicts, sheets)
+        consent = Consent(self._accepted, options.chosen or (), options.repeat) if options.roster else None
+        if options.chosen is not None:
+            found = dataclasses.replace(found, fallen=exporting.fallen(found, ledger))
+        return exporting.planned(found, ledger, self.lists, sheets, comments, consent)
 
     def preview(
-        self, filed: Filed, verdicts: Verdicts, assignments: Collection[str], lost: Mapping[tuple[str, str], Hold]
+        self, filed: Filed, verdicts: Verdicts, assignments: Collection[str], losses: Sequence[reviewed.Loss]
     ) -> Results:
-        """Return the marks that `results` would give for some assignments, and record nothing.
-
-        The first call must name all assignments, because matching Moodle's worksheets needs them.
-        """
-        gradebook = self.gradebook(verdicts)
+        """Return the marks that `results` would give for some assignments, and record nothing."""
         selected = [(one, folders) for one, folders in filed.folders if one.name in assignments]
         # A table of marks can name a learner who is known only from another assignment.
         part = dataclasses.replace(filed, folders=selected, former=list(filed.owners.difference(filed.expected)))
-        found = deadlines.hold_back(gradebook.results(part, finds_similar=False), self.questions)
-        if self._sheets is None:
-            self._sheets = moodle.worksheets(found, self._worksheets())
-        found = dataclasses.replace(found, problems=(*self._warnings, *found.problems))
-        in_lms = self._in_lms(found, self._sheets)
-        return self.ledger.excerpt(assignments).enter(found, in_lms, self._accepted, gradebook.now, lost)
+        found = reviewed.hold_back(self._marks(part, verdicts), losses, self.changes_path)
+        return dataclasses.replace(found, problems=(*self._warnings, *found.problems))
 
-    def _in_lms(self, found: Results, sheets: Mapping[str, moodle.Sheet]) -> dict[tuple[str, str], LmsMark]:
-        """Return the marks that the LMS has now, and let the ledger recall those of the previous run."""
-        marks = canvas.present_marks(found, self.lists.current, self.lists.name) | moodle.present_marks(found, sheets)
-        if self.ledger.class_list == self.lists.name:
-            self.ledger.recall_conflicts(marks)
-        elif any(row.waiting and row.lms_conflict is None for own in self.ledger.rows.values() for row in own.values()):
-            previous = self.lists[self.ledger.class_list]
-            learners = tuple(
-                dataclasses.replace(one, listed=tuple(filter(None, map(previous.counterpart, one.listed))))
-                for one in found.learners
-            )
-            self.ledger.recall_conflicts(canvas.present_marks(dataclasses.replace(found, learners=learners), previous))
-        return marks
+    def preview_export(self, filed: Filed, verdicts: Verdicts, losses: Sequence[reviewed.Loss]) -> Results:
+        """Return the comparison with the gradebook that `results` would make, and record nothing."""
+        found = self.preview(filed, verdicts, [one.name for one, _ in filed.folders], losses)
+        return self._exported(found, self.ledger.copy(), filed, verdicts)[0]
 
     def _report_newcomers(self, found: Results) -> None:
         """Warn about the zeros of new learners for assignments that were graded before they joined."""
@@ -685,17 +659,15 @@ class Term:
 
     def reported(self, found: Results) -> None:
         """Note that the reports are complete. After an interruption, the next run reports the same changes."""
+        if self.ledger.unfinished:
+            self.ledger.unfinished = ()
+            self.ledger.save(self._out)
         if found.known_warnings != tuple(found.warnings):
             self._journal.put(WARNINGS, found.warnings)
         if self._journal.get(PLAN, str) != (plan := repr(summary.plan(self.policy))):
             self._journal.put(PLAN, plan)
         if self._journal.get(REPORTED, int) != len(self.ledger.history):
             self._journal.put(REPORTED, len(self.ledger.history))
-
-
-def _saved_at(path: Path | None) -> float:
-    """Return when a file was last written, in seconds since the epoch, or 0 if there is none."""
-    return path.stat().st_mtime if path and path.exists() else 0.0
 
 
 def _has_work(one: submitted.Submission) -> bool:

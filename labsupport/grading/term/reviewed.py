@@ -1,9 +1,8 @@
 """Remember what the review has written into changes.csv, and notice when a value vanishes from there.
 
 A spreadsheet that had the table open saves its older copy over the review's decisions. That looks just like a line
-which the instructor has deleted, so the mark waits until the value is restored or its absence is accepted. It also
-waits if a value returns that the review has replaced or removed. Any other edited value applies. A folder of an earlier
-format has no such record, and nothing waits.
+which the instructor has deleted, so the mark is in the queue until the value is restored or its absence is accepted.
+The same holds if a value returns that the review has replaced or removed. Any other edited value applies.
 
 The record is a file of its own, because a changed ledger makes each assistant's review read the whole term again.
 """
@@ -12,25 +11,22 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from labsupport.files import write_atomically
-from labsupport.grading import records
+from labsupport.grading import record_paths, records
+from labsupport.grading.decisions import Decisions
 from labsupport.grading.intake import spreadsheets
 from labsupport.grading.intake.changes_table import DECISION_COLUMNS, Cells, ChangesTable, Key
-from labsupport.grading.intake.instructor import NO_CHANGE, Adjustments, authors_in, split_scope
+from labsupport.grading.intake.instructor import NO_CHANGE, Changes, authors_in, split_scope
 from labsupport.grading.intake.submissions import Owner
 from labsupport.grading.policy.rules import Assignment
 from labsupport.grading.reasons import Kind, Reason
-from labsupport.grading.results import Hold, HoldReason, Results
-from labsupport.grading.term.downloads import RECORD
+from labsupport.grading.results import Results
 from labsupport.grading.term.submitted import short_hash
 
-FILE_NAME = f"{RECORD}/reviewed.json"
-# Without its consent, a mark that has not been exported waits anyway.
-UNWATCHED = "accept"
 # A line holds either of these, so one that takes the other's place is an edit.
 ALTERNATIVES = {"mark": "points", "points": "mark"}
 NOUNS = {"due": "extension", "submitted": "time of submission", "late": "lateness", "belongs_to": "author"}
@@ -44,15 +40,13 @@ class Line:
 
     Attributes:
         cells: The values by column. One that the review has removed is empty.
-        bound: The work that they were written for. See `Adjustments.bound`.
-        settled: The marks that were exported without its lost values, if the line concerns several.
+        settled: The marks for which the loss of its values was accepted, if the line concerns several.
         replaced: The `_digest` of each value that the review has replaced or removed, by column.
     """
 
     learner: str
     scope: str
     cells: dict[str, str]
-    bound: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
     settled: tuple[tuple[str, ...], ...] = ()
     replaced: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
 
@@ -78,7 +72,7 @@ class Reviewed:
     """
 
     def __init__(self, out: Path) -> None:
-        self.path = out / FILE_NAME
+        self.path = out / record_paths.REVIEWED
         stored = records.read(_Contents, self.path) if self.path.exists() else _Contents()
         self.lines = {(line.learner, line.scope): line for line in stored.lines}
         self._stored = dict(self.lines)
@@ -95,7 +89,7 @@ class Reviewed:
         cells = dict(line.cells)
         replaced = dict(line.replaced)
         for column in DECISION_COLUMNS:
-            if before.get(column) != after.get(column) and column != UNWATCHED:
+            if before.get(column) != after.get(column):
                 cells[column] = after.get(column, "")
                 older = set(replaced.get(column, ()))
                 if column in before:
@@ -110,9 +104,8 @@ class Reviewed:
         else:
             self.lines.pop(key, None)
 
-    def follow(self, keys: Iterable[Key], table: ChangesTable, changes: Adjustments) -> None:
-        """Adopt the present values of these lines, and the work that the latest computation has bound them to."""
-        bindings = changes.bindings
+    def follow(self, keys: Iterable[Key], table: ChangesTable) -> None:
+        """Adopt the present values of these lines."""
         for key in self.lines.keys() & set(keys):
             line = self.lines[key]
             present = table.lines.get(key, {})
@@ -125,11 +118,9 @@ class Reviewed:
                     replaced[column] = line.replaced.get(column, ())
                 elif text and column in present:  # The table has been edited since, so it is not an older copy.
                     cells[column] = present[column]
-            bound = dict(line.bound) if missing else {}
-            bound |= {one: bindings[one] for one in changes.identities(key, DECISION_COLUMNS) if one in bindings}
-            self.put(key, Line(*key, cells, bound, line.settled if missing else (), replaced))
+            self.put(key, Line(*key, cells, line.settled if missing else (), replaced))
 
-    def losses(self, table: ChangesTable, changes: Adjustments, assignments: Iterable[Assignment]) -> list[Loss]:
+    def losses(self, table: ChangesTable, changes: Decisions, assignments: Iterable[Assignment]) -> list[Loss]:
         """Return the values that have vanished from `table`. `changes` must be bound to the term's learners."""
         suspects = {key: line for key, line in self.lines.items() if missing_from(line, table.lines.get(key, {}))}
         assignments = list(assignments)
@@ -149,39 +140,42 @@ class Reviewed:
                 found.append(Loss(key, missing, tuple(mark for mark in marks if mark not in line.settled)))
         return found
 
-    def bindings(self, losses: Iterable[Loss]) -> dict[str, tuple[str, ...]]:
-        """Return the work that lost values were written for, so that they concern no other work when they return."""
-        found: dict[str, tuple[str, ...]] = {}
-        for loss in losses:
-            found |= self.lines[loss.key].bound
-        return found
-
-    def settle(self, losses: Iterable[Loss], results: Results) -> None:
-        """Forget the lost values whose marks are exported without them, because the instructor has accepted that."""
-        papers = {(learner.name, paper.lesson.name): paper for learner in results.learners for paper in learner.papers}
+    def accept(self, losses: Iterable[Loss], is_accepted: Callable[[str, str], bool], results: Results) -> None:
+        """Forget the lost values for the marks that the instructor accepts without them."""
+        present = {(learner.name, paper.lesson.name) for learner, paper in results.all_papers}
         for loss in losses:
             line = self.lines[loss.key]
-            marks = [mark for mark in loss.marks if mark in papers]
-            final = [mark for mark in marks if papers[mark].is_final]
-            if final and final == marks:
-                cells = {column: text for column, text in line.cells.items() if column not in loss.cells}
-                replaced = {column: older for column, older in line.replaced.items() if column in cells}
-                self.put(loss.key, dataclasses.replace(line, cells=cells, settled=(), replaced=replaced))
+            marks = [mark for mark in loss.marks if mark in present]
+            accepted = [mark for mark in marks if is_accepted(*mark)]
+            if accepted and accepted == marks:
+                self.forget(loss)
             else:
-                self.put(loss.key, dataclasses.replace(line, settled=(*line.settled, *final)))
+                self.put(loss.key, dataclasses.replace(line, settled=(*line.settled, *accepted)))
+
+    def forget(self, loss: Loss) -> None:
+        """Stop watching some lost values."""
+        line = self.lines[loss.key]
+        cells = {column: text for column, text in line.cells.items() if column not in loss.cells}
+        replaced = {column: older for column, older in line.replaced.items() if column in cells}
+        self.put(loss.key, dataclasses.replace(line, cells=cells, settled=(), replaced=replaced))
 
 
-def holds(losses: Sequence[Loss], table: Path) -> dict[MarkKey, Hold]:
-    """Return why each mark waits that has lost a value."""
+def hold_back(results: Results, losses: Sequence[Loss], table: Path) -> Results:
+    """Return `results`, in which each mark that has lost a value is in the queue."""
     values = collections.defaultdict(list)
     for loss in losses:
         nouns = " and ".join(NOUNS.get(column, column) for column in loss.cells)
         for mark in loss.marks:
             values[mark].append(f"the {nouns} for {loss.key[1] or 'all assignments'}")
-    return {
-        mark: Hold(HoldReason.LOST, Reason(Kind.LOST, table=table.name, what=", ".join(own)))
-        for mark, own in values.items()
-    }
+    learners = []
+    for learner in results.learners:
+        papers = list(learner.papers)
+        for index, paper in enumerate(papers):
+            if own := values.get((learner.name, paper.lesson.name)):
+                reason = Reason(Kind.LOST, table=table.name, what=", ".join(own))
+                papers[index] = dataclasses.replace(paper, holds=(*paper.holds, reason))
+        learners.append(dataclasses.replace(learner, papers=tuple(papers)))
+    return dataclasses.replace(results, learners=tuple(learners))
 
 
 def missing_from(line: Line, present: Cells) -> Cells:
@@ -199,13 +193,12 @@ def _digest(text: str) -> str:
     return short_hash(text if number is None else f"{number:g}")
 
 
-def _named(lines: Iterable[Line], changes: Adjustments) -> dict[tuple[str, str], list[Owner]]:
+def _named(lines: Iterable[Line], changes: Decisions) -> dict[tuple[str, str], list[Owner]]:
     """Return the learner whom each name in these lines means, by name and scope, as if the table still had them."""
     keys = [(name, line.scope) for line in lines for name in (line.learner, *authors_in(line.cells))]
     found = collections.defaultdict(list)
     if keys:
-        stand_in = Adjustments(dict.fromkeys(keys, NO_CHANGE))
-        stand_in.addressees = changes.addressees
+        stand_in = Decisions(Changes(dict.fromkeys(keys, NO_CHANGE)), addressees=changes.addressees)
         stand_in.bind(changes.owners)
         for (owner, scope), names in stand_in.addressed.items():
             for name in names:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import collections
 import contextlib
 import html.parser
@@ -14,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from labsupport.environment import ROOT
-from labsupport.grading.review import desk, forms, views
+from labsupport.grading.review import desk, server, views
 from labsupport.processes.owned import OwnedProcess
 from tests.grading import downloads
 
@@ -58,6 +59,8 @@ class _Fields(html.parser.HTMLParser):
         self._in_textarea = tag == "textarea"
         if "checked" in own:
             self.found[self._name] = "on"
+        elif own.get("name", "").startswith("choice"):
+            pass  # No question's button is pressed, and no row is chosen, unless the test says so.
         elif "selected" in own or (tag in ("input", "button") and "value" in own and own.get("type") != "radio"):
             self.found[self._name] = own["value"]
 
@@ -91,10 +94,26 @@ class Review:
 
     def post(self, action, form=()):
         with self.desk.current():
-            return forms.ACTIONS[action](self.desk, collections.defaultdict(str, form))
+            return server.ACTIONS[action](self.desk, collections.defaultdict(str, form))
 
     def decide(self, learner, typed, assignment="00"):
         return self.post("mark", self.form(learner, assignment) | typed)
+
+    def compare(self, gradebook):
+        """Choose a gradebook on the Export page, and return the page with its rows."""
+        saved = self.post(
+            "gradebook", {"name": "grades.csv", "contents": base64.b64encode(gradebook.encode()).decode()}
+        )
+        return self.page("export", **dict(urllib.parse.parse_qsl(saved.next.partition("?")[2])))
+
+    def export(self, gradebook="", choices=()):
+        """Export through the page, and return the results. `choices` maps a name in the LMS to "keep" or "replace"."""
+        form = fields(self.compare(gradebook)) if gradebook else {}
+        for row in self.desk.compared().differences if gradebook else ():
+            if row.is_unchosen and row.person in choices:
+                form[f"choice-{row.key}"] = choices[row.person]
+        self.post("export", form)
+        return self.desk.exported
 
     def papers(self):
         """Return all marks as data, with their reasons."""

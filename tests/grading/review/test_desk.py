@@ -2,6 +2,7 @@
 
 import dataclasses
 import random
+import re
 
 import openpyxl
 import pytest
@@ -10,7 +11,7 @@ from labsupport.errors import LearnerError
 from labsupport.grading.execution.orders import Judgment
 from labsupport.grading.intake.changes_table import ChangesTable
 from labsupport.grading.policy.rules import Policy
-from labsupport.grading.review import forms, items, views
+from labsupport.grading.review import forms, items
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook
 from tests.grading.review.serving import Review, fields
@@ -18,6 +19,10 @@ from tests.grading.test_decisions import BOB, CANVAS
 
 FILES = {f"ada/{FIRST}": UNJUDGED, f"bo/{FIRST}": PARTLY, f"cy/{FIRST}": PARTLY}
 pytestmark = pytest.mark.usefixtures("small_course")
+
+
+def written(results):
+    return [row.points for row in results.differences if row.paper and row.is_written]
 
 
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed > 1 else ()) for seed in range(12)])
@@ -36,13 +41,18 @@ def test_two_assistants_see_the_marks_that_grade_computes(grade, seed):
         "due": ["", "1 day"],
         "late": ["", "no"],
         "excused": ["", "on"],
-        "accept": ["on"],
+        "mark": ["", "", "4"],
+        "choice": ["keep-0", "drop-0"],
     }
     for step in range(24):
         review = rng.choice(assistants)
         learner = rng.choice(["ada", "bo", "cy", "di"])
         typed = {name: rng.choice(choices[name]) for name in rng.sample(sorted(choices), 2)}
-        saved = review.decide(learner, typed | dict.fromkeys(["comment", "comment-00.2"], f"step {step}"), "week")
+        typed |= dict.fromkeys(["comment", "comment-00.2"], f"step {step}")
+        form = review.form(learner, "week")
+        # A field's name ends in its version, if the learner has submitted one.
+        named = {field.partition(" ")[0]: field for field in form}
+        saved = review.post("mark", form | {named.get(name, name): text for name, text in typed.items()})
         if rng.random() < 0.2:
             rng.choice(assistants).post("undo", {"undo": saved.undo})
         if rng.random() < 0.15:
@@ -61,10 +71,10 @@ def test_two_assistants_see_the_marks_that_grade_computes(grade, seed):
 def test_a_stale_form_is_refused_and_other_learners_forms_are_not(grade):
     out = grade(FILES).out
     first, second = Review(out), Review(out)
-    ada, bo, cy = (first.form(name) | {"mark-00.1": "2"} for name in ("ada", "bo", "cy"))
+    ada, bo, cy = (first.form(name) | {"mark-00.1 v1": "2"} for name in ("ada", "bo", "cy"))
     group = fields(first.page("exercise", assignment="00", exercise="00.1")) | {"mark": "2"}
-    undo = second.decide("bo", {"mark-00.1": "0.5"}).undo
-    second.decide("bo", {"mark-00.1": "1"})
+    undo = second.decide("bo", {"mark-00.1 v1": "0.5"}).undo
+    second.decide("bo", {"mark-00.1 v1": "1"})
     for action, form in (("mark", bo), ("exercise", group), ("undo", {"undo": undo})):
         with pytest.raises(forms.Stale):
             first.post(action, form)
@@ -75,12 +85,12 @@ def test_a_stale_form_is_refused_and_other_learners_forms_are_not(grade):
     assert grade().points == {"ada": 5, "bo": 4, "cy": 3}
 
 
-@pytest.mark.parametrize("typed", [{"mark-00.1": "3"}, {"points": "nan"}, {"due": "soon"}, {"author-0": "nobody"}])
+@pytest.mark.parametrize("typed", [{"mark-00.1 v1": "3"}, {"points": "nan"}, {"due": "soon"}, {"author-0": "nobody"}])
 def test_a_form_with_a_mistake_stores_nothing(grade, typed):
     out = grade(FILES).out
     before = (out / "changes.csv").read_bytes()
     with pytest.raises(LearnerError, match=min(typed.values())) as error:
-        Review(out).decide("bo", {"mark-00.2": "1"} | typed)
+        Review(out).decide("bo", {"mark-00.2 v1": "1"} | typed)
     assert "changes.csv" not in str(error.value)
     assert (out / "changes.csv").read_bytes() == before
 
@@ -112,26 +122,25 @@ def test_a_reason_from_the_grader_is_shown_with_its_evidence(grade, monkeypatch)
     review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
     page = review.page("mark", learner="bo", assignment="00")
     assert "a &lt;new&gt; reason" in page and "n1 sent &lt;ping&gt;" in page
-    assert review.decide("bo", {"mark-00.1": "0"}).next == "queue"
+    assert review.decide("bo", {"mark-00.1 v1": "0"}).next == "queue"
     assert grade().points == {"bo": 3}
 
 
 def test_a_mark_can_be_given_again_for_a_resubmission(grade):
     review = Review(grade(FILES).out)
-    review.decide("bo", {"mark-00.1": "1"})
-    assert "bo" not in grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER_AGAIN")}).points
+    review.decide("bo", {"mark-00.1 v1": "1"})
+    assert grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER_AGAIN")}).points["bo"] == 4
     undo = review.decide("bo", {"mark-00.1 v2": "1.5"}).undo
     assert review.desk.papers["00"]["bo"].points == 4.5
     review.post("undo", {"undo": undo})
-    review.decide("bo", {})
     assert grade().points["bo"] == 4
 
 
-@pytest.mark.parametrize("typed", [{}, {"comment": "still true"}, {"points": "2"}])
+@pytest.mark.parametrize("typed", [{"choice": "keep-0"}, {"choice": "drop-0"}, {"points": "2"}])
 def test_undo_returns_a_decision_to_the_work_that_it_was_for(grade, typed):
     review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
     review.decide("bo", {"points": "1", "due": "2 days"})
-    grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER", version=1)})
+    grade({f"bo/{FIRST}": RIGHT})
     undo = review.decide("bo", typed).undo
     points = grade().points["bo"]
     redo = review.post("undo", {"undo": undo}).undo
@@ -166,19 +175,19 @@ def test_a_failed_save_does_not_confirm_a_resubmission(grade, monkeypatch):
         raise LearnerError("The record cannot be read.")
 
     review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
-    review.decide("bo", {"mark-00.1": "1"})
-    grade({f"bo/{FIRST}": notebook(first_answer="WRONG_ANSWER_AGAIN")})
+    review.decide("bo", {"points": "1"})
+    grade({f"bo/{FIRST}": RIGHT})
     monkeypatch.setattr(review.desk, "_apply", fail)
     with pytest.raises(LearnerError, match="cannot be read"):
-        review.decide("bo", {})
+        review.decide("bo", {"choice": "keep-0"})
     assert "bo" not in grade().points
 
 
 def test_the_export_names_the_learners_to_excuse_in_the_lms(grade):
-    review = Review(grade(FILES).out)
-    review.decide("bo", {"excused": "on"})
-    review.post("export")
-    assert "00: excuse bo in your LMS" in review.page("export")
+    listed = f"{CANVAS}bob,2,b,"
+    review = Review(grade({BOB: PARTLY}, listed=listed).out)
+    review.decide("bob", {"excused": "on"})
+    assert re.search(r"[Ee]xcuse[^.]*bob", review.compare(listed))
 
 
 def test_an_extension_does_not_confirm_a_resubmission(grade):
@@ -199,18 +208,27 @@ def test_a_mark_raises_the_version_that_an_extension_has_made_the_best(grade):
     assert grade().points == {"bo": 4}
 
 
-def test_an_undone_mark_waits_only_if_it_was_exported_and_can_be_accepted_each_time(grade):
-    review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
-    review.post("undo", {"undo": review.decide("bo", {"mark-00.1": "2"}).undo})
-    assert not items.queue(review.desk)
+def test_an_undone_mark_needs_a_choice_each_time_that_the_lms_has_it(grade):
+    review = Review(grade({BOB: PARTLY}).out)
     for _ in range(2):
-        undo = review.decide("bo", {"mark-00.1": "2"}).undo
-        review.post("export")
-        assert views.exports(review.desk)
+        undo = review.decide("bob", {"mark-00.1 v1": "2"}).undo
+        assert written(review.export(f"{CANVAS}bob,2,b,")) == [5]
         review.post("undo", {"undo": undo})
-        assert items.queue(review.desk) and not views.exports(review.desk)
-        review.post("accept", {"stamp": forms.waiting(review.desk)[1]})
-        assert grade().points == {"bo": 3}
+        assert not items.queue(review.desk)
+        assert written(review.export(f"{CANVAS}bob,2,b,5")) == []
+        assert written(review.export(f"{CANVAS}bob,2,b,5", {"bob": "replace"})) == [3]
+
+
+def test_undo_brings_back_a_discarded_file(grade):
+    grade({f"bo/{FIRST}": PARTLY})
+    review = Review(grade({f"bo/{FIRST}": RIGHT}).out)
+    before = review.papers()
+    undo = review.post("discard", {"id": review.desk.papers["00"]["bo"].files[0].id}).undo
+    assert grade().points == {"bo": 3}
+    review.post("undo", {"undo": undo})
+    assert review.papers() == before and grade().points == {"bo": 5}
+    with pytest.raises(forms.Stale):
+        review.post("undo", {"undo": undo})
 
 
 def test_an_author_and_a_discarded_file_can_be_undone(grade):
@@ -221,7 +239,7 @@ def test_an_author_and_a_discarded_file_can_be_undone(grade):
     review.post("discard", review.form("=laptop"))
     assert grade().points == {"ada": 5, "bo": 0}
     review.post("restore", fields(review.page("decisions")))
-    review.decide("=laptop", {"author-0": "bo", "mark-00.1": "1"})
+    review.decide("=laptop", {"author-0": "bo", "mark-00.1 v1": "1"})
     assert grade().points == {"ada": 5, "bo": 4}
 
 
@@ -245,7 +263,7 @@ def test_an_answer_without_a_verdict_is_left_to_grade(grade):
     assert "ada" in review.page("queue")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "cp1252", "xlsx"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "xlsx"])
 def test_an_edit_keeps_the_rest_of_the_instructors_table(tmp_path, encoding):
     text = (
         "My title\nStudent;Exercise;#mine;points;comment\n# a remark\nJörg;0,1;a note;1;\nbo;1;;2;good; very\ncy;1;;1\n"
@@ -261,38 +279,29 @@ def test_an_edit_keeps_the_rest_of_the_instructors_table(tmp_path, encoding):
     edits = {("Jörg", "00.1"): {"mark": "1"}, ("=李", "00"): {"comment": 'a;=1, "b"\nc'}}
     path.write_bytes(ChangesTable(path, Policy()).edited(edits | {("cy", "01"): {}}))
     assert ChangesTable(path, Policy()).lines == edits | {("bo", "01"): {"points": "2", "comment": "good; very"}}
-    stored = str(list(openpyxl.load_workbook(path).active.values)) if encoding == "xlsx" else path.read_text("utf-8")
+    stored = (
+        str(list(openpyxl.load_workbook(path).active.values)) if encoding == "xlsx" else path.read_text("utf-8-sig")
+    )
     assert all(kept in stored for kept in ("My title", "# a remark", "a note"))
     assert "\n=" not in stored and ";=" not in stored
 
 
-@pytest.mark.parametrize("accepts_all", [False, True])
-def test_accept_covers_only_the_lms_mark_that_the_review_showed(grade, tmp_path, accepts_all):
+def test_a_choice_covers_only_the_lms_mark_that_the_review_showed(grade):
     listed = f"{CANVAS}bob,2,b,"
     review = Review(grade({BOB: RIGHT}, listed=f"{listed}1").out)
-
-    def accept():
-        with review.desk.current():
-            assert items.queue(review.desk)
-        if accepts_all:
-            review.post("accept", {"stamp": forms.waiting(review.desk)[1]})
-        else:
-            review.decide("bob", {"accept": "on"})
-        assert not items.queue(review.desk)
-
-    accept()
-    assert grade(listed=f"{listed}2").canvas() == {}
-    accept()
-    (tmp_path / "class.csv").write_text(f"{listed}3.5")  # No grading run records this mark.
-    accept()
-    assert grade().canvas() == {"2": "5.00"}
+    stale = fields(review.compare(f"{listed}1"))
+    [row] = review.desk.compared().differences
+    review.compare(f"{listed}2")
+    with pytest.raises(forms.Stale):
+        review.post("export", stale | {f"choice-{row.key}": "replace"})
+    assert written(review.export(f"{listed}2", {"bob": "replace"})) == [5]
+    assert written(review.export(f"{listed}3.5")) == []
 
 
-def test_accept_lasts_for_a_learner_who_was_renamed_since_the_last_run(grade, tmp_path):
+def test_a_kept_mark_lasts_for_a_learner_who_was_renamed_since_the_last_run(grade):
     out = grade({BOB: RIGHT}, listed=f"{CANVAS}bob,2,b,").out
-    (tmp_path / "class.csv").write_text(f"{CANVAS}Bob Marsh,2,b,1")
-    Review(out).decide("Bob Marsh", {"accept": "on"})
-    assert grade().canvas() == {"2": "5.00"}
+    assert written(Review(out).export(f"{CANVAS}Bob Marsh,2,b,1", {"Bob Marsh": "keep"})) == []
+    assert grade().points == {"Bob Marsh": 1}
 
 
 @pytest.mark.parametrize("listed", ["", "learner\nada\nbo\ncy\ndi\n"])

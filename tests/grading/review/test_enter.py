@@ -11,7 +11,7 @@ import urllib.parse
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.review import forms, items
+from labsupport.grading.review import items
 from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNJUDGED, notebook
 from tests.grading.review.serving import Review, fields
@@ -24,6 +24,7 @@ SHARE_KEPT = {9: 1, 11: 0.9, 15: 0.5}  # This is the part of the points that `DA
 DECISIONS = [
     *({"mark-00.1": mark, "comment-00.1": "Nearly"} for mark in ("0", "1", "1", "2")),
     {"mark-00.2": "1"},
+    {"mark": "4"},
     {"points": "1"},
     {"points": "-1"},
     {"comment-00.1": "Look again"},
@@ -60,16 +61,19 @@ def test_no_earlier_decision_caps_later_work(grade, seed):
         for name, (answer, day) in sent.items():
             paper = press_enter(review, name)
             if paper.is_final:
-                assert paper.points >= round(EARNED[answer] * SHARE_KEPT[day], 2), name
+                # A deduction stays without a question if the work has not improved.
+                assert paper.points - min(0, paper.adjustment) >= round(EARNED[answer] * SHARE_KEPT[day], 2), name
                 # Only the instructor's own bonus may exceed the maximum.
                 assert before.get(name, 0) <= paper.points <= max(5, before.get(name, 0)), name
                 is_counted = any(f"_v{version}" in file.name for file in paper.files if file.work == paper.version)
                 assert not (answer == "NO_VERDICT" and is_counted), name
             else:
-                choices = {f"earlier-{number}": "drop" for number in range(len(paper.lapsed))}
-                review.decide(name, choices | {"confirmed": "on"})
-            [counted] = [one for one in items.Item(review.desk, name, "00").answers_to("00.1") if one.counts]
-            typed = {field.replace("00.1", counted.scope): text for field, text in rng.choice(DECISIONS).items()}
+                while paper.open:
+                    review.decide(name, {"choice": "drop-0"} if paper.questions else {"confirmed": "on"})
+                    paper = review.desk.papers["00"][name]
+            typed = rng.choice(DECISIONS)
+            for counted in (one for one in items.Item(review.desk, name, "00").answers if one.counts):
+                typed = {field.replace(counted.mark.exercise.id, counted.scope): text for field, text in typed.items()}
             review.decide(name, typed)
         shown = review.papers()
         done = grade()
@@ -81,7 +85,7 @@ def test_no_earlier_decision_caps_later_work(grade, seed):
 @pytest.mark.parametrize("runs_between", [0, 1])
 def test_a_corrected_resubmission_earns_its_points_without_a_question(grade, runs_between, flags):
     review = Review(grade({attempt("bo", 8): PARTLY}, policy=DAILY).out)
-    review.decide("bo", {"mark-00.1": "1", "comment-00.1": "Nearly"})
+    review.decide("bo", {"mark-00.1 v1": "1", "comment-00.1 v1": "Nearly"})
     for _ in range(runs_between):
         grade()
     still_wrong = notebook(first_answer="WRONG_ANSWER", version=1)
@@ -90,7 +94,7 @@ def test_a_corrected_resubmission_earns_its_points_without_a_question(grade, run
         [earlier] = done.results.learners[0].papers[0].comments
         assert earlier.startswith("00.1: On ") and earlier.endswith(": Nearly")
     form = review.form("bo")
-    assert (form["mark-00.1"], form["comment-00.1"], form["mark-00.1 v2"]) == ("1", "Nearly", "")
+    assert (form["mark-00.1 v1"], form["comment-00.1 v1"], form["mark-00.1 v2"]) == ("1", "Nearly", "")
     assert review.post("mark", form).message == "Nothing was changed."
     review.decide("bo", {"comment-00.1 v2": "Well done"})
     [paper] = grade().results.learners[0].papers
@@ -110,12 +114,9 @@ def test_credit_for_an_unreadable_file_does_not_cap_the_notebook(grade):
 
 def test_credit_for_a_discarded_version_does_not_cap_the_other(grade):
     review = Review(grade({attempt("bo"): PARTLY}, policy=DAILY).out)
-    review.decide("bo", {"mark-00.1": "1"})
+    review.decide("bo", {"mark-00.1 v1": "1"})
     grade({attempt("bo", 15): RIGHT})
-    assert "no longer counts" in grade(None, "--remove", attempt("bo")).printed
-    assert press_enter(review, "bo").open
-    review.decide("bo", {"earlier-0": "drop"})
-    assert review.desk.papers["00"]["bo"].points == 2.5
+    assert grade(None, "--remove", attempt("bo")).points == {"bo": 2.5}
 
 
 @pytest.mark.parametrize(
@@ -124,20 +125,19 @@ def test_credit_for_a_discarded_version_does_not_cap_the_other(grade):
         (RIGHT, "bo,00.1,,,Copied,,,,0", 3),
         (PARTLY, "bo,00.1,-1,,Copied", 4),
         (PARTLY, "bo,00,-1,,Copied", 4),
-        (PARTLY, "bo,,-1,,Copied", 4),
         (PARTLY, "bo,00,1,,Copied", 6),
     ],
-    ids=["lowered mark", "exercise", "assignment", "all assignments", "added points"],
+    ids=["lowered mark", "exercise", "assignment", "added points"],
 )
 def test_only_a_choice_carries_a_deduction_or_added_points_to_better_work(grade, old, line, kept):
     grade({f"bo/{FIRST}": old}, lines=line)
     review = Review(grade({f"bo/{FIRST}": notebook(first_answer="REWRITTEN")}).out)
     assert press_enter(review, "bo").open
     assert "Copied" in review.page("mark", learner="bo", assignment="00")
-    undo = review.decide("bo", {"earlier-0": "drop"}).undo
+    undo = review.decide("bo", {"choice": "drop-0"}).undo
     assert review.desk.papers["00"]["bo"].points == 5
     review.post("undo", {"undo": undo})
-    review.decide("bo", {"earlier-0": "keep"})
+    review.decide("bo", {"choice": "keep-0"})
     [paper] = grade().results.learners[0].papers
     assert (paper.points, paper.open, "Copied" in paper.comments[0]) == (kept, [], True)
 
@@ -189,17 +189,12 @@ def test_enter_visits_each_mistake_once_and_goes_on_with_the_next_exercise(grade
     assert not selected(review.page("exercise", assignment="00", exercise="00.1", group="PASS"))
 
 
-def test_a_groups_mark_accepts_no_waiting_mark(grade):
+def test_a_groups_mark_replaces_no_typed_mark(grade):
     files = {"ada_1_8_a.ipynb": PARTLY, "bob_2_9_a.ipynb": PARTLY, "cy_3_7_a.ipynb": UNJUDGED}
     review = Review(grade(files, listed=f"{CANVAS}ada,1,a,\nbob,2,b,\ncy,3,c,").out)
-    stale = fields(review.page("exercise", assignment="00", exercise="00.1"))
-    grade(listed=f"{CANVAS}ada,1,a,\nbob,2,b,4.5\ncy,3,c,")
-    with pytest.raises(forms.Stale):
-        review.post("exercise", stale | {"mark": "1"})
-    page = review.page("exercise", assignment="00", exercise="00.1")
-    assert "Canvas has 4.5" in page
-    review.post("exercise", fields(page) | {"mark": "1"})
-    assert grade().canvas() == {"1": "4.00"}
+    review.post("exercise", fields(review.page("exercise", assignment="00", exercise="00.1")) | {"mark": "1"})
+    done = grade(listed=f"{CANVAS}ada,1,a,3\nbob,2,b,4.5\ncy,3,c,")
+    assert (done.points, done.canvas()) == ({"ada": 4, "bob": 4}, {"1": "4.00"})
 
 
 @pytest.mark.parametrize("again", [None, "WRONG_ANSWER_AGAIN", ""], ids=["same work", "no better", "corrected"])
@@ -217,27 +212,34 @@ def test_enter_never_overwrites_a_mark_that_was_typed_in_the_lms(grade, maximum,
     for comment in ("", "", "Seen"):
         with contextlib.suppress(LearnerError):
             review.decide("bo", {"comment": comment})
-        review.post("export")
+        [row] = review.export(lms.download()).differences
         lms.upload(out)
-        assert lms.mark("bo") == typed and items.queue(review.desk)
-    review.post("keep", review.form("bo"))
+        assert lms.mark("bo") == typed and row.is_unchosen
+    review.export(lms.download(), {"bo": "keep"})
     assert press_enter(review, "bo").exported_points == typed and not items.queue(review.desk)
 
 
 def test_a_groups_mark_does_not_add_to_a_mark_that_was_kept_from_the_lms(grade):
     files = {"ada_1_8_a.ipynb": PARTLY, "bob_2_9_a.ipynb": PARTLY}
-    review = Review(grade(files, listed=f"{CANVAS}ada,1,a,\nbob,2,b,4.5").out)
-    review.post("keep", review.form("bob"))
+    listed = f"{CANVAS}ada,1,a,\nbob,2,b,4.5"
+    review = Review(grade(files, listed=listed).out)
+    review.export(listed, {"bob": "keep"})
+    review.post("exercise", fields(review.page("exercise", assignment="00", exercise="00.1")) | {"mark": "1"})
+    assert grade().points == {"ada": 4, "bob": 4.5}
+
+
+def test_enter_selects_no_answer_whose_assignment_has_added_points(grade):
+    review = Review(grade({f"ada/{FIRST}": PARTLY, f"bo/{FIRST}": PARTLY}, lines="bo,00,1.5").out)
     page = review.page("exercise", assignment="00", exercise="00.1")
     assert selected(page) == ["ada"] and "by 1.5 points" in page
 
 
-def test_a_reason_that_the_ledger_has_stored_is_worded_for_the_browser(grade):
-    out = grade({f"bo/{FIRST}": PARTLY}, lines="bo,00.1,,,,,,,1").out
-    (out / "changes.csv").write_text(downloads.HEADER)
-    done = grade()
-    assert "a line of changes.csv no longer applies" in done.printed
-    assert "(a decision no longer applies)" in Review(done.out).page("queue")
+def test_the_cause_that_the_ledger_has_stored_is_shown_on_the_export_page(grade):
+    out = grade({"bo_2_9_a.ipynb": PARTLY}, lines="bo,00.1,,,,,,,1", listed=f"{CANVAS}bo,2,b,").out
+    [change] = grade(lines="").results.changes
+    assert change.why.startswith("a decision")
+    page = Review(out).compare(f"{CANVAS}bo,2,b,4")
+    assert change.why.removeprefix("a ") in page and "changes.csv" not in page
 
 
 def test_a_group_states_its_diagnosis_once(grade, diagnosing):

@@ -37,7 +37,6 @@ FILES = {
 SAME_DECISIONS = f"""laptop,00,,,,Flo
 Ada,00.1,,,{MARKUP},,,,1.5
 Bo,00,,,,,1 day,2024-03-04 09:00
-Cy,00,,,,,,,,5
 Di,00.1,,,Nearly,,,,1
 Ed,00.1,,,Nearly,,,,1
 Gus,00,EX
@@ -75,9 +74,10 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
     out = tmp_path / "browser" / "out"
     out.mkdir(parents=True)
     (out / "term.toml").write_text(POLICY)
-    assert run(out.parent, FILES, listed=CLASS).printed.endswith(f"review {out}\n")
+    assert f"review {out}\n" in run(out.parent, FILES, listed=CLASS).printed
     shutil.copytree(out.parent, tmp_path / "typed")
-    typed = run(tmp_path / "typed", {}, place=None, changes=HEADER + SAME_DECISIONS)
+    flags = ("--accept", "Cy", "--repeat")
+    typed = run(tmp_path / "typed", {}, *flags, place=None, listed=CLASS, changes=HEADER + SAME_DECISIONS)
     assert typed.canvas() == {"101": "4.50", "102": "4.00", "103": "5.00", "104": "4.00", "105": "4.00", "106": "5.00"}
 
     with served(out) as (url, _):
@@ -100,8 +100,7 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, then="Bo")
         page.keyboard.type("2024-03-04 09:00")
         page.get_by_label("Extension").focus()
-        enter(page, "1 day", then="Cy")
-        enter(page, " ", then="No mark needs a decision")
+        enter(page, "1 day", then="No mark needs a decision")
         follow(page, page.get_by_role("link", name="Exercises"), then="Answers by mistake")
         follow(page, page.get_by_role("link", name="Failed"), then="00.1")
         enter(page, "1", "Nearly", then="Answers by mistake")
@@ -109,9 +108,12 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, "gus", "", then="Gus")
         page.get_by_label("Excuse").focus()
         enter(page, " ", then="Gus")
-        follow(page, page.get_by_role("link", name="Export"), then="for your LMS")
-        enter(page, then="for your LMS")
-        answer_that_nothing_was_imported(page)
+        follow(page, page.get_by_role("link", name="Export"), then="Export marks to Canvas")
+        give(page, CLASS)
+        expect(page.get_by_role("row", name="Cy")).to_contain_text("4, typed in Canvas")
+        expect(page.locator("main")).to_contain_text("Excuse in Canvas yourself: Gus.")
+        page.get_by_label("Replace it with 5").press(" ")
+        follow(page, page.get_by_role("button", name="Write the files"), then="Import these files")
         with page.expect_download() as download:
             page.get_by_role("link", name="canvas_00.csv").press("Enter")
         assert download.value.path().read_bytes() == (typed.out / "canvas_00.csv").read_bytes()
@@ -119,24 +121,27 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
     assert json.loads((out / "grades.json").read_bytes())["learners"] == typed.results.as_json()["learners"]
 
 
-def answer_that_nothing_was_imported(page):
-    expect(page.get_by_role("group")).to_contain_text("Have you imported the marks in canvas_00.csv")
-    page.keyboard.press("Enter")
-    expect(page.locator("input:invalid")).to_have_count(2)  # Enter alone chooses neither answer.
-    enter(page, " ", then="for your LMS")
+def give(page, gradebook):
+    """Choose a gradebook in the focused field, and wait for its rows."""
+    chooser = page.get_by_label("Choose the gradebook")
+    expect(chooser).to_be_focused()
+    chooser.set_input_files({"name": "grades.csv", "mimeType": "text/csv", "buffer": gradebook.encode()})
+    expect(page.get_by_role("button", name="Write the files")).to_be_visible()
 
 
-def upload(page, out, lms, is_asked):
+def upload(page, out, lms, choice=""):
     """Continue from an empty queue to the export, import it into the model LMS, and return the marks there."""
-    enter(page, then="for your LMS")
-    enter(page, then="for your LMS")
-    if is_asked:
-        answer_that_nothing_was_imported(page)
+    enter(page, then="Export marks to Canvas")
+    give(page, lms.download())
+    assert not page.locator(":checked").count()
+    if choice:
+        page.get_by_label(choice).check()
+    follow(page, page.get_by_role("button", name="Write the files"), then="Import these files")
     lms.upload(out)
     return {name: lms.mark(name) for name in lms.learners}
 
 
-def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp_path, page):
+def test_a_second_pass_caps_no_correction_and_loses_no_text(tmp_path, page):
     page.set_viewport_size({"width": 1366, "height": 768})
     long_line = notebook(first_answer="WRONG_ANSWER_" + "_".join(["WITH_A_LONG_NAME"] * 12))
     answers = {"Ada": PARTLY, "Bo": PARTLY, "Cy": long_line, "Di": RIGHT}
@@ -161,19 +166,15 @@ def test_a_second_pass_with_enter_alone_caps_no_correction_and_loses_no_text(tmp
         expect(page.get_by_label("Comment")).to_have_value("Too long")
         enter(page, then="Answers by mistake")
         expect(page.locator("#unsaved")).to_be_hidden()
-        assert upload(page, out, lms, is_asked=True) == {"Ada": 4, "Bo": 4, "Cy": 3.5, "Di": 5}
+        assert upload(page, out, lms) == {"Ada": 4, "Bo": 4, "Cy": 3.5, "Di": 5}
 
         lms.edit("Di", 4.5)
         second = first | {lms.submit("Ada"): RIGHT, lms.submit("Bo"): notebook(first_answer="WRONG_ANSWER_AGAIN")}
         run(tmp_path, {"second.zip": zipped(second)}, place="second.zip", listed=lms.download())
 
         page.goto(url + "queue")
-        enter(page, then="Bo")
-        enter(page, then="Di")
-        page.keyboard.press("Enter")
-        expect(page.get_by_role("alert")).to_contain_text("still needs a decision")
-        follow(page, page.get_by_role("button", name="Keep 4.5"), then="No mark needs a decision")
-        assert upload(page, out, lms, is_asked=False) == {"Ada": 5, "Bo": 4, "Cy": 3.5, "Di": 4.5}
+        # Bo's first answer keeps its mark, and the same mark for his second would change nothing.
+        assert upload(page, out, lms, "Keep 4.5 as the final mark") == {"Ada": 5, "Bo": 4, "Cy": 3.5, "Di": 4.5}
 
     feedback = {name: next((out / "learners").glob(f"{name}_*")).read_text() for name in ("Ada", "Bo")}
     assert re.search(r"On [^<:]*version[^<:]*: Nearly", feedback["Ada"])  # It was about the answer that Ada corrected.

@@ -1,6 +1,7 @@
 """In Chromium, Alt+U takes back one save, and no key that is pressed during a save is lost."""
 
 import contextlib
+import csv
 
 import pytest
 from playwright.sync_api import expect
@@ -68,7 +69,7 @@ def test_keys_that_are_pressed_during_a_save_reach_the_next_page_unsaved(out, gr
     with slow_save(group):
         group.keyboard.type("2\n")
     expect(group.locator("#notice")).to_contain_text("You typed “2” during the save, and that was not entered.")
-    assert lines(out)[2] == "Cy,00.1,,,Too long,0.5"
+    assert lines(out)[2] == "Cy,00.1,,,Too long,v1,0.5"
 
 
 def test_a_comment_that_is_typed_ahead_without_a_mark_stays_a_comment(group):
@@ -93,14 +94,45 @@ def test_a_group_keeps_its_marks_until_they_are_removed(out, group):
     address = group.url
     enter(group, "1", then="00.1")
     group.go_back()
-    expect(group.get_by_label("Mark for each answer")).to_have_value("1")
+    expect(group.get_by_label("Mark for each answer")).to_have_value("")
+    expect(group.locator("main")).to_contain_text("mark 1")
     group.goto(address)
-    group.keyboard.press("Delete")
     enter(group, "", "Nearly", then="00.1")
-    assert lines(out) == ["Ada,00.1,,,Nearly,1", "Bo,00.1,,,Nearly,1"]
+    assert lines(out) == ["Ada,00.1,,,Nearly,v1,1", "Bo,00.1,,,Nearly,v1,1"]
     group.goto(address)
     follow(group, group.get_by_role("button", name="Remove marks"), then="00.1")
-    assert lines(out) == ["Ada,00.1,,,Nearly,", "Bo,00.1,,,Nearly,"]
+    assert lines(out) == ["Ada,00.1,,,Nearly,v1,", "Bo,00.1,,,Nearly,v1,"]
+
+
+def test_a_reopened_group_spreads_neither_its_mark_nor_its_comment(out, group):
+    address = group.url
+    enter(group, "1", "Nearly", then="00.1")
+    enter(group, "0.5", "Too long", then="Answers by mistake")
+    group.goto(address)
+    expect(group.get_by_label("Comment")).to_have_value("Nearly")
+    group.get_by_role("checkbox", name="Cy").check()
+    expect(group.get_by_label("Comment")).to_have_value("")
+    group.get_by_label("Comment").focus()
+    enter(group, "See the forum.", then="Answers by mistake")
+    rows = csv.DictReader((out / "changes.csv").read_text("utf-8-sig").splitlines(keepends=True))
+    assert [(row["mark"], row["comment"]) for row in rows] == [
+        ("1", "Nearly\nSee the forum."),
+        ("1", "Nearly\nSee the forum."),
+        ("0.5", "Too long\nSee the forum."),
+    ]
+
+
+def test_a_second_click_on_remove_takes_no_other_value(out, group):
+    enter(group, "1", then="00.1")
+    follow(group, group.get_by_role("link", name="Decisions"), then="Decisions")
+    box = group.get_by_role("button", name="Remove").first.bounding_box()
+    for _ in range(2):
+        group.mouse.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
+        expect(group.locator(".removed")).to_contain_text("mark 1")
+        expect(group.locator("body")).not_to_have_attribute("aria-busy", "true")
+    assert lines(out) == ["Ada,00.1,,,,v1,1"]
+    follow(group, group.get_by_role("button", name="Undo"), then="Decisions")
+    assert len(lines(out)) == 2
 
 
 def test_the_link_to_a_draft_has_no_token_and_a_huge_comment_is_explained(group):

@@ -8,9 +8,9 @@ import re
 import pytest
 
 from labsupport.errors import LearnerError
+from labsupport.grading import record_paths
 from labsupport.grading.intake.changes_table import ChangesTable
 from labsupport.grading.review import forms, groups, items
-from labsupport.grading.term import reviewed
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNJUDGED, notebook
 from tests.grading.resubmitting import FULL, THIN, Version
 from tests.grading.review.serving import Review, fields
@@ -21,7 +21,7 @@ from tests.grading.test_versions import course, term  # noqa: F401 - These are f
 pytestmark = pytest.mark.usefixtures("small_course")
 NAMES = ("ada", "bo", "cy")
 FILES = {f"{name}/{FIRST}": PARTLY for name in NAMES}
-FIELDS = {"mark-00.1": ("00.1", "mark"), "comment-00.1": ("00.1", "comment")}
+FIELDS = {"mark-00.1 v1": ("00.1 v1", "mark"), "comment-00.1 v1": ("00.1 v1", "comment")}
 FIELDS |= {name: ("00", name) for name in ("points", "due", "comment")}
 
 
@@ -46,6 +46,12 @@ def remove(review, learner, scope, column):
     return review.post("remove", {"value": value})
 
 
+def with_lines(grade, lines):
+    """Grade with a table that has the column version."""
+    (grade().out / "changes.csv").write_text(f"learner,lesson,version,mark,comment,points\n{lines}")
+    return grade()
+
+
 def queue(review):
     with review.desk.current():
         return [item.owner.name for item in items.queue(review.desk)]
@@ -56,20 +62,20 @@ def random_save(rng, review, step):
     present = values(review)
     ticked = rng.sample(NAMES, rng.randint(1, 3))
     action = rng.choice(["learner", "learner", "group", "group", "unmark", "remove"])
-    marked = [name for name in ticked if (name, "00.1", "mark") in present]
+    marked = [name for name in ticked if (name, "00.1 v1", "mark") in present]
     if action == "remove" and present:
         value = rng.choice(sorted(present))
         return remove(review, *value), {value: ""}
     if action == "unmark" and marked:
-        return review.post("unmark", group_form(review, *ticked)), {(name, "00.1", "mark"): "" for name in marked}
+        return review.post("unmark", group_form(review, *ticked)), {(name, "00.1 v1", "mark"): "" for name in marked}
     if action == "group":
         typed = {"mark": rng.choice(["", "1", "1.5"]), "comment": rng.choice(["", f"group {step}"])}
         form = group_form(review, *ticked) | typed
-        asked = {(name, "00.1", "mark"): typed["mark"] for name in ticked if typed["mark"]}
+        asked = {(name, "00.1 v1", "mark"): typed["mark"] for name in ticked if typed["mark"]}
         for name in ticked if typed["comment"] else ():
-            own = present.get((name, "00.1", "comment"), "")
+            own = present.get((name, "00.1 v1", "comment"), "")
             shown = form["prefilled"]
-            asked[name, "00.1", "comment"] = typed["comment"] if own in ("", shown) else f"{own}\n{typed['comment']}"
+            asked[name, "00.1 v1", "comment"] = typed["comment"] if own in ("", shown) else f"{own}\n{typed['comment']}"
         return review.post("exercise", form), asked
     field = rng.choice(sorted(FIELDS))
     text = {"mark": "0.5", "points": "1", "due": "2 days", "comment": f'="{step}"'}[FIELDS[field][1]]
@@ -170,7 +176,7 @@ def test_a_groups_comment_is_added_once_and_replaces_only_the_one_that_was_shown
     for _ in range(2):
         review.post("exercise", group_form(review, *NAMES) | {"mark": "", "comment": "Nerly"})
     review.post("exercise", group_form(review, *NAMES) | {"mark": "", "prefilled": "Nerly", "comment": "Nearly"})
-    comments = {name: values(review)[name, "00.1", "comment"] for name in NAMES}
+    comments = {name: text for (name, _, column), text in values(review).items() if column == "comment"}
     assert comments == {"ada": "Nearly", "bo": "Nearly", "cy": "Your own\nNearly"}
     assert grade().points == {"ada": 3, "bo": 3, "cy": 3.5}
 
@@ -203,7 +209,7 @@ def test_an_undo_keeps_a_renamed_line_with_its_work(grade, is_removed):
     path = grade({f"ada/{FIRST}": PARTLY}, listed="learner,id\nada,10001\n").out / "changes.csv"
     path.write_text("learner,lesson,points\n10001,00,1\n")
     assert grade().points == {"ada": 4}
-    assert not grade({f"ada/{FIRST}": notebook(first_answer="ANOTHER_WRONG_ANSWER")}).points
+    assert not grade({f"ada/{FIRST}": RIGHT}).points
     path.write_text("learner,lesson,points\nada,00,1\n")
     review = Review(path.parent)
     first = remove(review, "ada", "00", "points") if is_removed else review.decide("ada", {"points": "1.5"})
@@ -217,19 +223,18 @@ def test_the_rest_of_a_line_stays_with_its_work_when_a_value_is_removed(grade):
     review = Review(grade({attempt("bo", 11): PARTLY}, policy=DAILY).out)
     review.decide("bo", {"late": "no", "submitted": "2024-03-01 12:00"})
     points = grade({attempt("bo", 15): RIGHT}).points
-    remove(review, "bo", "00", "submitted")
+    remove(review, "bo", "00, v1", "submitted")
     assert grade().points == points == {"bo": 3}
 
 
 @pytest.mark.parametrize(
     ("typed", "value"),
     [
-        ({"mark-00.1": "2", "comment-00.1": "Fine"}, ("00.1", "mark")),
-        ({"due": "1 day", "comment": "Fine"}, ("00", "due")),
+        ({"mark-00.1 v1": "2", "comment-00.1 v1": "Fine"}, ("00.1 v1", "mark")),
         ({"confirmed": "on", "comment": "Fine"}, ("00", "points")),
     ],
 )
-def test_a_comment_that_a_removal_leaves_settles_no_doubtful_answer(grade, typed, value):
+def test_a_comment_that_is_new_or_left_by_a_removal_settles_no_doubtful_answer(grade, typed, value):
     review = Review(grade({f"bo/{FIRST}": UNJUDGED}).out)
     review.decide("bo", typed)
     before = review.papers()
@@ -238,13 +243,18 @@ def test_a_comment_that_a_removal_leaves_settles_no_doubtful_answer(grade, typed
     remove(review, "bo", *value)
     for done in (grade(), grade()):
         assert not done.points and "Fine" in done.results.learners[0].papers[0].comments[0]
-    review.decide("bo", {"comment-00.1": "No points for this"})
+    review.decide("bo", {"comment-00.1 v1": "No points for this", "comment": "See me", "due": "1 day"})
+    assert not grade().points
+    review.decide("bo", {"mark-00.1 v1": "0"})
     assert grade().points == {"bo": 3}
 
 
 @pytest.mark.parametrize(
     ("typed", "field"),
-    [({"mark-00.1": "2", "comment-00.1": "Fine"}, "mark-00.1"), ({"confirmed": "on", "comment": "Fine"}, "confirmed")],
+    [
+        ({"mark-00.1 v1": "2", "comment-00.1 v1": "Fine"}, "mark-00.1 v1"),
+        ({"confirmed": "on", "comment": "Fine"}, "confirmed"),
+    ],
 )
 def test_a_comment_beside_an_emptied_field_settles_no_doubtful_answer(grade, typed, field):
     review = Review(grade({f"bo/{FIRST}": UNJUDGED}).out)
@@ -258,23 +268,28 @@ def test_a_comment_beside_an_emptied_field_settles_no_doubtful_answer(grade, typ
     assert grade().points
 
 
-def test_the_confirmation_says_what_an_undo_means_for_an_exported_mark(grade):
+def test_the_confirmation_says_that_an_undo_returns_a_mark_to_the_queue(grade):
+    review = Review(grade(FILES | {f"di/{FIRST}": UNJUDGED}).out)
+    assert "queue" not in review.post("undo", {"undo": review.decide("bo", {"mark-00.1 v1": "2"}).undo}).message
+    saved = review.decide("di", {"mark-00.1 v1": "2"})
+    review.post("export")
+    assert "di, 00 is now in the queue" in review.post("undo", {"undo": saved.undo}).message
+
+
+def test_a_comment_for_a_reopened_group_changes_no_mark(grade):
     review = Review(grade(FILES).out)
-    assert "queue" not in review.post("undo", {"undo": review.decide("bo", {"mark-00.1": "2"}).undo}).message
-    saved = review.decide("bo", {"mark-00.1": "2"})
-    review.post("export")
-    assert "bo, 00 is now in the queue" in review.post("undo", {"undo": saved.undo}).message
-    message = review.post("undo", {"undo": review.decide("bo", {"accept": "on"}).undo}).message
-    assert "now in the queue" in message and "stays final" not in message
-    accepted = review.decide("bo", {"accept": "on"})
-    review.post("export")
-    assert "stays final" in review.post("undo", {"undo": accepted.undo}).message
+    for name, mark in zip(NAMES, ("2", "1", "0.5"), strict=True):
+        review.decide(name, {"mark-00.1 v1": mark})
+    review.post("exercise", group_form(review, *NAMES) | {"comment": "See the forum."})
+    done = grade()
+    assert done.points == {"ada": 5, "bo": 4, "cy": 3.5}
+    assert all(one.papers[0].comments == ["00.1: See the forum."] for one in done.results.learners)
 
 
 def test_a_comment_that_no_spreadsheet_could_hold_is_refused_with_its_limit(grade):
     review = Review(grade(FILES).out)
     with pytest.raises(LearnerError, match="140,000 characters, and the limit is 30,000"):
-        review.decide("bo", {"mark-00.1": "1", "comment": "x" * 140_000})
+        review.decide("bo", {"mark-00.1 v1": "1", "comment": "x" * 140_000})
     assert not values(review)
 
 
@@ -284,7 +299,7 @@ def overwritten(grade):
     review = Review(grade(FILES).out)
     table = review.desk.out / "changes.csv"
     empty = table.read_bytes()
-    review.decide("bo", {"mark-00.1": "1", "comment-00.1": "Nearly"})
+    review.decide("bo", {"mark-00.1 v1": "1", "comment-00.1 v1": "Nearly"})
     table.write_bytes(empty)
     return review
 
@@ -292,7 +307,7 @@ def overwritten(grade):
 def test_a_vanished_line_waits_in_every_run_until_it_is_restored(grade, overwritten):
     for done in (grade(), grade()):
         assert done.points == {"ada": 3, "cy": 3}
-        assert "no longer has what you saved in the review (the comment and mark for 00.1)" in done.printed
+        assert "no longer has what you saved in the review (the comment and mark for 00.1 v1)" in done.printed
     restored = overwritten.post("recover", overwritten.form("bo"))
     overwritten.post("undo", {"undo": restored.undo})
     assert queue(overwritten) == ["bo"]
@@ -302,16 +317,15 @@ def test_a_vanished_line_waits_in_every_run_until_it_is_restored(grade, overwrit
     assert done.results.learners[1].papers[0].comments == ["00.1: Nearly"]
 
 
-@pytest.mark.parametrize("way", ["review", "option", "column"])
+@pytest.mark.parametrize("way", ["review", "option"])
 def test_accepting_settles_a_deleted_line_for_good(grade, overwritten, way):
     if way == "review":
-        overwritten.post("undo", {"undo": overwritten.decide("bo", {"accept": "on"}).undo})
+        overwritten.post("undo", {"undo": overwritten.post("accept", overwritten.form("bo")).undo})
         assert queue(overwritten) == ["bo"]
-        overwritten.decide("bo", {"accept": "on"})
-    done = grade(
-        None, *(["--accept", "bo"] if way == "option" else []), lines="bo,00,,,,,,,,3" if way == "column" else None
-    )
+        overwritten.post("accept", overwritten.form("bo"))
+    done = grade(None, *(["--accept", "bo"] if way == "option" else []))
     assert done.points["bo"] == grade(lines="").points["bo"] == 3
+    assert not queue(overwritten)
 
 
 def test_accept_changes_does_not_forget_a_vanished_line(grade, overwritten):
@@ -322,26 +336,26 @@ def test_accept_changes_does_not_forget_a_vanished_line(grade, overwritten):
 @pytest.mark.parametrize(("newer", "shown", "points"), [("2", "mark 2", 5), ("", "no mark", 3)])
 def test_an_older_value_that_returns_waits_and_a_new_one_applies(grade, newer, shown, points):
     review = Review(grade(FILES).out)
-    review.decide("bo", {"mark-00.1": "1.50"})
-    review.decide("bo", {"mark-00.1": newer})
-    older = "bo,00.1,,,,,,,1.5"
-    assert "bo" not in grade(lines=older).points
-    assert f"bo, 00.1: {shown}" in review.page("queue")
+    review.decide("bo", {"mark-00.1 v1": "1.50"})
+    review.decide("bo", {"mark-00.1 v1": newer})
+    older = "bo,00.1,v1,1.5"
+    assert "bo" not in with_lines(grade, older).points
+    assert f"bo, 00.1 v1: {shown}" in review.page("queue")
     review.post("recover", review.form("bo"))
     assert grade().points["bo"] == points
-    assert "bo" not in grade(lines=older).points
+    assert "bo" not in with_lines(grade, older).points
     assert grade(None, "--accept", "bo").points["bo"] == grade().points["bo"] == 4.5
-    review.decide("bo", {"mark-00.1": "2"})
-    assert grade(lines="bo,00.1,,,,,,,1").points["bo"] == 4
-    assert grade(lines=older).points["bo"] == 4.5
+    review.decide("bo", {"mark-00.1 v1": "2"})
+    assert with_lines(grade, "bo,00.1,v1,1").points["bo"] == 4
+    assert with_lines(grade, older).points["bo"] == 4.5
 
 
 @pytest.mark.parametrize(("first", "points"), [("2", 5), ("", 3)])
 def test_an_undone_value_that_returns_waits_but_one_that_is_redone_does_not(grade, first, points):
     review = Review(grade(FILES).out)
     table = review.desk.out / "changes.csv"
-    review.decide("bo", {"mark-00.1": first})
-    saved = review.decide("bo", {"mark-00.1": "1"})
+    review.decide("bo", {"mark-00.1 v1": first})
+    saved = review.decide("bo", {"mark-00.1 v1": "1"})
     older = table.read_bytes()
     redo = review.post("undo", {"undo": saved.undo}).undo
     assert not queue(review)
@@ -355,25 +369,25 @@ def test_an_undone_value_that_returns_waits_but_one_that_is_redone_does_not(grad
 
 
 def test_a_comment_does_not_settle_a_vanished_mark(grade, overwritten):
-    overwritten.decide("bo", {"comment-00.1": "Again"})
+    overwritten.decide("bo", {"comment-00.1 v1": "Again"})
     assert "bo" not in grade().points
-    overwritten.decide("bo", {"mark-00.1": "2"})
+    overwritten.decide("bo", {"mark-00.1 v1": "2"})
     assert grade().points["bo"] == 5
 
 
 @pytest.mark.parametrize(
-    ("line", "points"), [("bo,00.1,,,Close,,,,2", 5), ("BO,0.1,,,Nearly,,,,1", 4), ("bo,00.1,1,,Nearly", 4)]
+    ("line", "points"), [("bo,00.1,v1,2,Close", 5), ("BO,0.1,1,1,Nearly", 4), ("bo,00.1,v1,,Nearly,0", 3)]
 )
 def test_an_edited_line_applies(grade, overwritten, line, points):
-    assert grade(lines=line).points["bo"] == points
+    assert with_lines(grade, line).points["bo"] == points
 
 
-def test_a_restored_deduction_does_not_land_on_work_that_arrived_meanwhile(grade):
+def test_a_restored_deduction_is_asked_about_for_better_work_that_arrived_meanwhile(grade):
     review = Review(grade({f"bo/{FIRST}": PARTLY}).out)
     review.decide("bo", {"points": "-1"})
     grade({f"bo/{FIRST}": notebook(version=1)}, lines="")
     review.post("recover", review.form("bo"))
-    assert "was written before the latest submission" in grade().printed
+    assert "you added -1 points to 00 when the work earned 3. It now earns 5" in grade().printed
 
 
 def test_a_vanished_line_follows_its_learner_to_the_class_list(grade):
@@ -385,7 +399,7 @@ def test_a_vanished_line_follows_its_learner_to_the_class_list(grade):
 def test_lines_that_the_review_has_not_recorded_vanish_without_a_question(grade):
     review = Review(grade(FILES, lines="ada,00,,,By hand").out)
     review.decide("bo", {"comment": "From an earlier release"})
-    (review.desk.out / reviewed.FILE_NAME).unlink()
+    (review.desk.out / record_paths.REVIEWED).unlink()
     review.decide("cy", {"comment": "Removed here"})
     remove(review, "cy", "00", "comment")
     assert grade(lines="").points == dict.fromkeys(NAMES, 3)
@@ -394,15 +408,12 @@ def test_lines_that_the_review_has_not_recorded_vanish_without_a_question(grade)
 def test_a_switch_of_versions_is_not_reported_as_a_new_verdict(grade):
     grade({attempt("bo"): PARTLY, attempt("bo", 15): RIGHT}, policy=DAILY)
     [change] = grade(lines="bo,00,,,,,10 days").results.changes
-    assert change.why.startswith("another version counts; ")
+    assert change.why == "your decision; v2 counts"
 
 
-def test_restoring_a_mark_replaces_no_newer_one_for_the_same_answer(term):  # noqa: F811
+def test_a_new_mark_takes_the_place_of_a_vanished_one_for_the_same_answer(term):  # noqa: F811
     term.grade(Version("ann", 9, prose=THIN))
-    term.decide({"mark-60.2": "1"})
+    term.decide({"mark-60.2 v1": "1"})
     term.grade(Version("ann", 15, prose=FULL), lines="")
-    assert term.decide({"mark-60.2 v1": "2"}).open
-    review = term.review()
-    review.post("recover", review.form("ann", "hw"))
-    paper = term.grade()["ann"]
+    paper = term.decide({"mark-60.2 v1": "2"})
     assert (paper.points, paper.open) == (4, [])

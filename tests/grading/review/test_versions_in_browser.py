@@ -13,11 +13,11 @@ from tests.machine import chromium_program
 from tests.questions.authoring import labsupport
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, WAIT_MS
 
-PUNCTUAL = [Version("ann", 9, prose=THIN), Version("ann", 9, "wrong", lesson="61"), Version("bob", 9, "wrong", FULL)]
+PUNCTUAL = [Version("ann", 9, prose=THIN), Version("ann", 9, "wrong", lesson="61"), Version("bob", 9, "right", FULL)]
 LATE = [
     Version("ann", 12, prose=FULL, has_scratch=True),
     Version("ann", 11, lesson="61"),
-    Version("bob", 11, "wrong too", FULL),
+    Version("bob", 11, "right too", FULL),
 ]
 
 
@@ -68,6 +68,8 @@ def test_a_resubmission_is_marked_beside_the_earlier_answer(tmp_path):
         for answer in (THIN, FULL):
             expect(page.get_by_text(answer)).to_be_visible()
         expect(page.get_by_label("Mark for 60.2 v2")).to_be_focused()
+        expect(page.get_by_text(FULL)).to_be_in_viewport()
+        expect(page.locator(".panel h2")).to_have_text("ann")
         enter("Mark for 60.2 v2", "3")
         shows("ann, hw: 5.8 of 10", "6-code")
         expect(page.get_by_label("Mark for 60.1 v2")).to_be_focused()
@@ -77,6 +79,8 @@ def test_a_resubmission_is_marked_beside_the_earlier_answer(tmp_path):
         shows("The save was undone.", "8-undone")
         page.goto(f"{url}mark?learner=bob&assignment=hw")
         enter("Mark for 60.1 v2", "")
+        shows("This mark still needs a decision.", "9-asked")  # Enter presses neither of the question's buttons.
+        page.get_by_role("button", name="Give it 1 too").click()
         shows("bob, hw: 4 of 10", "9-kept")
         page.goto(f"{url}mark?learner=ann&assignment=hw")
         shows("Counts", "10-final")
@@ -84,7 +88,7 @@ def test_a_resubmission_is_marked_beside_the_earlier_answer(tmp_path):
         shows("On your version of 9 January: Off by one.", "11-feedback")
         page.goto(f"{url}export")
         page.get_by_role("button", name="Write the files").click()
-        shows("The files are up to date.", "12-export")
+        shows("The files are written.", "12-export")
     rows = csv.DictReader((out / "grades.csv").read_text("utf-8-sig").splitlines())
     assert [(row["points"], row["late"], row["comment"]) for row in rows] == [
         ("5.8", "hw", "61.1: On your version of 9 January: Off by one."),

@@ -5,7 +5,7 @@ const one = selector => document.querySelector(selector);
 const all = selector => [...document.querySelectorAll(selector)];
 const NO_REPLY = "The review did not confirm this. Look at its terminal; if it has stopped, start it again and open the new address.";
 
-const TOO_LONG = "The text is far too long for a comment. Shorten it.";
+const TOO_LONG = "That is far too long for a comment or a gradebook.";
 const NO_UNDO = "Alt+U takes back only the save that you have just made. Remove earlier ones under Decisions.";
 const MAX_FORM_BYTES = 10_000_000; // The server closes the connection of a larger request without a reply.
 
@@ -68,7 +68,9 @@ document.addEventListener("submit", async event => {
   const body = new URLSearchParams(new FormData(form, event.submitter));
   setBusy(true);
   const reply = await post(otherAction ?? form.getAttribute("action"), body);
-  if (reply.ok) {
+  if (reply.ok && "keepsRows" in form.dataset) {
+    await showRemoval(event.submitter, reply);
+  } else if (reply.ok) {
     if (form.matches(".panel") && !otherAction) drafts.remove();
     await show(form.dataset.from || reply.next || from);
     showConfirmation(reply, from);
@@ -80,6 +82,41 @@ document.addEventListener("submit", async event => {
     focused.focus();
     reportTypedAhead();
   }
+});
+
+// The row stays where it is, or the second click of a double click would remove its neighbor.
+async function showRemoval(button, reply) {
+  const row = button.closest("tr");
+  const cell = row.querySelector(".comment");
+  const value = Object.assign(document.createElement("s"), { textContent: cell.textContent });
+  const undo = Object.assign(document.createElement("button"), { name: "undo", value: reply.undo, textContent: "Undo" });
+  undo.setAttribute("form", "saved");
+  all("[data-key=KeyU]").forEach(earlier => delete earlier.dataset.key);
+  Object.assign(undo, { title: "Alt+U" }).dataset.key = "KeyU";
+  const effects = Object.assign(document.createElement("small"), { textContent: reply.message });
+  effects.setAttribute("role", "status");
+  cell.replaceChildren(value, " ", undo, document.createElement("br"), effects);
+  row.classList.add("removed");
+  Object.assign(button, { disabled: true, textContent: "Removed" });
+  const text = await fetch(location.href).then(response => response.text()).catch(() => "");
+  const tabs = new DOMParser().parseFromString(text, "text/html").querySelector("nav");
+  if (tabs) one("nav").replaceWith(tabs);
+  setBusy(false);
+}
+
+// A form cannot carry a file here, because every form is sent as plain fields.
+document.addEventListener("change", event => {
+  const [file] = event.target.files ?? [];
+  if (!file) return;
+  const { form } = event.target;
+  const reader = new FileReader();
+  reader.addEventListener("load", () => {
+    form.elements.name.value = file.name;
+    form.elements.contents.value = reader.result.split(",").pop();
+    event.target.value = ""; // The same file can then be chosen again, after it has been corrected.
+    form.requestSubmit();
+  });
+  reader.readAsDataURL(file);
 });
 
 function typeAhead(event) {
@@ -139,12 +176,21 @@ document.addEventListener("keydown", event => {
 
 document.addEventListener("input", event => {
   countSelected();
+  if (event.target.matches("[form=group], #select")) clearPrefilled();
   if (event.target.type !== "search") return;
   const words = event.target.value.toLowerCase().split(/\s+/);
   for (const row of all("tbody tr")) row.hidden = !words.every(word => row.textContent.toLowerCase().includes(word));
 });
 
+// The comment that a group's field shows belongs to the answers that were selected, and must not spread to others.
+function clearPrefilled() {
+  const { prefilled, comment } = one("#group").elements;
+  if (comment.value === prefilled.value) comment.value = prefilled.value = "";
+}
+
 document.addEventListener("click", event => {
+  // After a removal, the page is drawn again, so the rest of a double click would hit another row.
+  if (event.detail > 1 && event.target.matches(".row > button, td button")) event.preventDefault();
   if (event.target.id !== "select") return;
   for (const box of all("[data-pending]")) box.checked = true;
   event.target.dispatchEvent(new Event("input", { bubbles: true }));
@@ -154,7 +200,8 @@ document.addEventListener("focusin", event => {
   const work = document.getElementById(event.target.closest("[data-shows]")?.dataset.shows);
   if (work) {
     work.open = true;
-    work.firstElementChild.scrollIntoView({ block: "nearest" });
+    const { top, bottom } = work.getBoundingClientRect();
+    if (top < 0 || bottom > innerHeight) work.scrollIntoView({ block: "start" });
   }
 });
 
@@ -163,7 +210,7 @@ function countSelected() {
 }
 
 function showConfirmation(saved, from) {
-  one("#saved").hidden = false;
+  one("#saved").hidden = !saved.message;
   one("#saved").dataset.from = from;
   one("#saved span").textContent = saved.message;
   const button = one("#saved button");
