@@ -45,6 +45,7 @@ class Standing(NamedTuple):
     work: tuple[str, ...] = ()
     judged: float = 0.0
     points: float | None = None
+    late_percent: float = 0.0
 
 
 UNKNOWN = Standing(judged=-1.0)  # Any work counts as changed since this.

@@ -293,7 +293,8 @@ class Paper:
         """What the work earns, without added points or a final mark."""
         parts = self.parts or (self,)
         judged = sum(mark.earned * (100 - part.late_percent) / 100 for part in parts for mark in part.marks)
-        return Standing(self.work, _plain(judged + (self.change.mark or 0)), _plain(self._awarded * self.factor))
+        judged += self.change.mark or 0
+        return Standing(self.work, _plain(judged), _plain(self._awarded * self.factor), self.late_percent)
 
     def without_final_mark(self) -> Paper:
         """Return the result as it is computed."""

@@ -99,7 +99,7 @@ class Row:
     def standing(self) -> Standing:
         """What the work earned. An earlier format recorded only the verdicts and the penalty."""
         judged = round(sum(self.verdicts.values()) * (100 - self.late_percent) / 100, 2)
-        return Standing(self.work, judged if self.judged is None else self.judged, self.points)
+        return Standing(self.work, judged if self.judged is None else self.judged, self.points, self.late_percent)
 
     @property
     def earned(self) -> dict[str, dict[str, float]]:

@@ -137,6 +137,13 @@ def test_added_points_do_not_count_on_top_of_an_extension(grade):
     assert not grade().points
 
 
+def test_an_extension_asks_about_added_points_if_all_marks_were_given_by_hand(grade):
+    review = Review(grade({attempt("bob", 12): downloads.UNTOUCHED}, policy=DAILY).out)
+    review.decide("bob", {"mark-00.1 v1": "2", "mark-00.2 v1": "3", "points": "1"})
+    review.decide("bob", {"due": "2 days"})
+    assert "when the work earned 4. It now earns 5" in grade().printed
+
+
 def test_added_points_do_not_count_on_top_of_the_mark_for_a_new_answer(grade):
     review = Review(grade({BOB: PARTLY}, lines="bob,00,2").out)
     assert not grade({BOB: UNJUDGED}).points
