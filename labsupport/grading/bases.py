@@ -46,6 +46,7 @@ class Standing(NamedTuple):
     judged: float = 0.0
     points: float | None = None
     late_percent: float = 0.0
+    of: float = 0.0  # The maximum that a final mark was given in, or 0.
 
 
 UNKNOWN = Standing(judged=-1.0)  # Any work counts as changed since this.

@@ -352,9 +352,10 @@ class Decisions:
         if previous is None and not basis.versions and topic in self.bases and topic not in self._first_read:
             previous = Standing(points=0)  # The review saved it before there was any work.
         then = basis.standing or (now if previous is None or seen is not None else previous)
-        if set(now.work) <= set(then.work) and now.judged <= then.judged and now.late_percent >= then.late_percent:
+        has_same_terms = now.late_percent >= then.late_percent and then.of in (0, now.of)
+        if set(now.work) <= set(then.work) and now.judged <= then.judged and has_same_terms:
             # Only the instructor's own marks can have changed the points, and those raise no question.
-            then = then._replace(points=now.points)
+            then = then._replace(points=now.points, of=now.of)
         self.bases[topic] = dataclasses.replace(basis, standing=then)
         return then
 

@@ -148,7 +148,7 @@ def about_total(paper: Paper, learner: str, decisions: Decisions, previous: Stan
         line = decisions.table.lines[key]
         values = {"name": paper.lesson.name, "selector": shlex.quote(f"{learner}:{paper.lesson.name}")}
         if line.final is not None:
-            then = decisions.standing(key, "mark", previous, now)
+            then = decisions.standing(key, "mark", previous, now._replace(of=paper.lesson.points))
             computed = paper.without_final_mark().exported_points
             if _has_improved(then, now) and computed > line.final:
                 final = f"{line.final:g}"

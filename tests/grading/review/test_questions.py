@@ -151,6 +151,12 @@ def test_added_points_do_not_count_on_top_of_the_mark_for_a_new_answer(grade):
     assert "when the work earned 3. It now earns 5" in grade().printed
 
 
+def test_a_higher_maximum_asks_about_a_final_mark(grade):
+    Review(grade({BOB: PARTLY}, policy="[assignments.00]\n").out).decide("bob", {"mark": "4"})
+    assert "It now earns 60" in grade(policy="[assignments.00]\npoints = 100\n").printed
+    assert grade(None, "--reconfirm", "bob").points == {"bob": 4}
+
+
 def test_a_final_mark_replaces_the_computed_one_until_it_is_removed(grade):
     policy = f"{DAILY}points = 100\n"
     review = Review(grade({attempt("bob", 12): STILL_WRONG}, policy=policy).out)
