@@ -229,6 +229,16 @@ def test_canvass_own_deduction_is_no_typed_mark(grade):
     assert grade(lines="bob,00,1", listed=lms.download()).canvas() == {"1": "4.00"}
 
 
+@pytest.mark.parametrize(("typed", "rows"), [({"points": "-0.5"}, ["bob"]), ({"mark": "4.5"}, [])])
+def test_a_mark_that_equals_canvass_deduction_from_the_last_one_gets_a_row(typed, rows, grade, out):
+    lms = canvas(["bob"])
+    grade({"bob_LATE_1_11_a.ipynb": RIGHT}, policy="lms_deducts = true", listed=lms.download())
+    lms.edit("bob", 4.5)
+    review = Review(out)
+    review.decide("bob", typed)
+    assert [row.person for row in review.export(lms.download()).unchosen] == rows
+
+
 # ------------------------------------------------------------------------------------------------ feedback
 
 

@@ -113,7 +113,9 @@ def _status(row: Difference, known: Row, is_fresh: bool) -> Status:
     has_own_mark = _has_own_mark(row, known)
     # Canvas may have a later mark than its gradebook shows.
     assumed = remembered[-1:] if not is_fresh and (has_own_mark or not row.shown) else ()
-    if _shows(row, score) and assumed in ((), (score,)):
+    # A deduction from the last mark can equal the new one by chance. Only a final mark is meant to stay as shown.
+    is_chance = is_deducted and not is_last and row.paper and row.paper.change.final is None
+    if _shows(row, score) and assumed in ((), (score,)) and not is_chance:
         return Status.SAME
     if is_deducted and is_last and row.shown != known.lms_text:
         return Status.SAME
