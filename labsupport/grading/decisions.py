@@ -285,17 +285,20 @@ class Decisions:
     def _on_answer(self, key: Key, work: Work) -> Adjustment:
         """Return the part of an exercise's line that applies to one version's answer."""
         line = self._lines[key]
-        if line.excused or (line.mark is None and (line.points or line.confirmed) and not split_scope(key[1])[1]):
+        if line.excused:
             return self._on_assignment(key, work)
         versions = self._answer_of(key, work)
         if key in self._without_version:
             return NO_CHANGE
-        lines = _in_words(key, line)
-        if work.version in versions or not (versions or work.version):  # The latter is the answer of missing work.
-            return dataclasses.replace(line, settles=bool(line), lines=lines, subject_of=(key,))
+        is_own = work.version in versions or not (versions or work.version)  # The latter is missing work's answer.
         names = [work.versions[one].name for one in work.labels if one in versions and one in work.versions]
-        prefix = f"On {names[-1] if names else ANOTHER_VERSION}: " if versions else ""
-        return Adjustment(comment=line.comment and prefix + line.comment, lines=lines)
+        prefix = f"On {names[-1] if names else ANOTHER_VERSION}: " if versions and not is_own else ""
+        comment = line.comment and prefix + line.comment
+        if line.mark is None and (line.points or line.confirmed) and not split_scope(key[1])[1]:
+            return dataclasses.replace(self._on_assignment(key, work), comment=comment)
+        if is_own:
+            return dataclasses.replace(line, settles=bool(line), lines=_in_words(key, line), subject_of=(key,))
+        return Adjustment(comment=comment, lines=_in_words(key, line))
 
     def _answer_of(self, key: Key, work: Work) -> set[str]:
         """Return the versions that have the answer which a line is about."""

@@ -108,6 +108,13 @@ def test_a_mark_belongs_to_the_version_that_the_instructor_saw(grade):
     assert grade(None, "--reconfirm", "bob").points == {"bob": 4.5}
 
 
+@pytest.mark.parametrize("points", ["0", "-1"])
+def test_a_comment_beside_points_stays_with_its_answer(points, grade):
+    grade({attempt("bob", 8): PARTLY}, policy=DAILY, lines=f"bob,00.1,{points},,Off by one.")
+    [paper] = grade({attempt("bob", 9): RIGHT}).results.learners[0].papers
+    assert paper.comments == ["00.1: On your version of 8 January: Off by one."]
+
+
 def test_a_changed_value_does_not_move_a_line_to_other_work(grade):
     grade({BOB: PARTLY}, lines="bob,00.1,,,,,,,1")
     grade({BOB: RIGHT})
