@@ -19,7 +19,7 @@ from labsupport.grading.results import Export, Learner, Paper, Results
 DELETED = "{file} was deleted, because it is out of date. If you had not imported it, export its marks again."
 REPLACED = (
     "The previous {file} had marks of learners whom this gradebook does not list. If you had not "
-    " imported it, export them again with their own gradebook: {names}."
+    "imported it, export them again with their own gradebook: {names}."
 )
 
 
