@@ -87,6 +87,14 @@ def test_a_row_gives_only_the_causes_since_its_last_export(lms, grade, out):
     assert [row.why for row in rows] == ["your decision", "unchanged since the last export"]
 
 
+def test_an_unchosen_row_holds_back_a_total_that_was_written_before(grade, out):
+    lms = model_lms.Canvas({"bob": ("bob", "")}, {"00": 5, "01": 10, "term": 100})
+    grade({lms.submit("bob"): PARTLY, lms.submit("bob"): RIGHT_SECOND}, listed=lms.download())
+    lms.edit("bob", 1)
+    assert "--repeat" not in " ".join(Review(out).export(lms.download()).reminders)
+    assert not (out / "canvas_term.csv").exists()
+
+
 def test_a_choice_lasts_for_one_export(lms, grade, out):
     lms.upload(out)
     assert grade(None, "--accept", "ann", lines="ann,00,-1", listed=lms.download()).canvas() == {"1": "2.00"}

@@ -69,6 +69,7 @@ def choose(ledger: Ledger, imports: Sequence[Import], consent: Consent) -> None:
         if row.paper and row.is_unchosen:
             held.add(row.learner)
         elif not row.paper and row.learner in held:
+            row.status = Status.NEW if row.status is Status.WRITTEN_BEFORE else row.status
             row.is_written = False
 
 
