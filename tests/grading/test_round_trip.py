@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import base64
+import html
+import json
+import re
+
 import pytest
 
 from labsupport.grading.review.forms import Stale
 from labsupport.grading.term.exporting import SAME_FILE
-from tests.grading import model_lms
+from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED
-from tests.grading.review.serving import Review, fields
+from tests.grading.review.serving import Review, fields, request, served
 
 pytestmark = pytest.mark.usefixtures("small_course")
 NAMES = ("ann", "bob", "cyd")
@@ -93,6 +98,22 @@ def test_an_unchosen_row_holds_back_a_total_that_was_written_before(grade, out):
     lms.edit("bob", 1)
     assert "--repeat" not in " ".join(Review(out).export(lms.download()).reminders)
     assert not (out / "canvas_term.csv").exists()
+
+
+def test_a_row_can_be_chosen_over_http_whatever_the_learner_is_called(tmp_path, out):
+    names = ["García, Eve", "张伟", 'O\'Neil, "Jo" <b>&amp;', "a+b=c%20 d"]
+    lms = model_lms.Canvas({name: (f"login{number}", "") for number, name in enumerate(names)}, {"00": 5})
+    files = {f"learner_{number}_10{number}_work.ipynb": RIGHT for number in range(1, len(names) + 1)}
+    for name in names:
+        lms.edit(name, 1)
+    assert len(downloads.run(tmp_path, files, listed=lms.download()).results.unchosen) == len(names)
+    with served(out) as (url, _):
+        upload = {"name": "grades.csv", "contents": base64.b64encode(lms.download().encode()).decode()}
+        page = request(url + json.loads(request(url + "gradebook", upload)[1])["next"])[1]
+        choices = map(html.unescape, re.findall(r'name="(choice-[^"]*)"', page))
+        assert request(url + "export", fields(page) | dict.fromkeys(choices, "replace"))[0] == 200
+    lms.upload(out)
+    assert [lms.mark(name) for name in names] == [5] * len(names)
 
 
 def test_a_choice_lasts_for_one_export(lms, grade, out):

@@ -106,8 +106,12 @@ class _Handler(tornado.web.RequestHandler):
 
     def _form(self) -> forms.Form:
         """Return the request's fields. A missing one is empty, like an unchecked box."""
-        fields = {name: self.get_argument(name).replace("\r\n", "\n") for name in self.request.arguments}
-        return collections.defaultdict(str, fields)
+        fields: dict[str, str] = collections.defaultdict(str)
+        for name in self.request.arguments:
+            # Tornado decodes a field's value as UTF-8, but its name, which can include a learner's, as Latin-1.
+            in_utf8 = name.encode("latin-1", "replace").decode(errors="replace")
+            fields[in_utf8] = self.get_argument(name).replace("\r\n", "\n")
+        return fields
 
     async def _respond(self, reply: Callable[[], str | bytes | dict], explain: Callable[[str], str | dict]) -> None:
         for attempts_left in reversed(range(LOCK_ATTEMPTS)):
