@@ -182,12 +182,7 @@ class Item:
         found = []
         for versions in together.values():
             names = [scope.replace(",", "") if len(self.parts) > 1 else version.label for scope, version in versions]
-            reasons = {reason for _, version in versions for reason in version.reopened}
-            asked = [
-                one
-                for one in (self.paper.open if self.paper else ())
-                if one in reasons and kind_of(one) is Kind.NEEDS_TIME
-            ]
+            asked = [one for _, version in versions for one in self._asking_for_time(version)]
             is_only = len(together) == 1
             suffix = "" if is_only else f"-{names[0]}"
             # The time of a file that was sent again must not be taken for the time that these fields ask for.
@@ -195,6 +190,12 @@ class Item:
             labels = ", ".join(names) if not is_only else "the first upload" if is_repeated else ""
             found.append(Upload(tuple(versions), suffix, labels, tuple(asked)))
         return found
+
+    def _asking_for_time(self, version: Paper) -> list[Reason]:
+        """Return the reasons in the queue that ask for a version's time. The one that counts repeats the others'."""
+        queued = [one for one in version.reopened if isinstance(one, Reason) and self.paper and one in self.paper.open]
+        for_times = [one for one in queued if one.kind is Kind.NEEDS_TIME]
+        return [one for one in for_times if not one.values["in_line"] or one.values["version"] == version.label]
 
     def timing(self, upload: Upload, column: str) -> str:
         """Return the text in an upload's field for the column submitted or late."""

@@ -31,7 +31,8 @@ def test_the_time_of_a_second_late_version_leaves_the_first_ones_alone(grade):
     review = Review(grade({BOB_LATE: RIGHT}).out)
     review.decide("bob", {"submitted-v2": "2020-01-12 10:00"})
     assert not grade({"bob_LATE_2_14_work.ipynb": REWRITTEN}).points
-    assert "When was v3 submitted?" in review.page("mark", learner="bob", assignment="00")
+    page = review.page("mark", learner="bob", assignment="00")
+    assert re.findall(r"When was (v\d) submitted\?.*?Time of (v\d)", page, re.DOTALL) == [("v3", "v3")]
     assert [review.form("bob")[name] for name in time_fields(review)] == ["", "2020-01-12 10:00", ""]
     review.decide("bob", {"submitted-v3": "2020-01-14 10:00"})
     done = grade()
