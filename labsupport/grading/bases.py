@@ -23,14 +23,14 @@ class Topic(NamedTuple):
         column: "mark", "points", or `SUBJECT` for the answer or the versions that the line is about.
         value: The mark or the points, because another value is another decision. A subject has none, so correcting a
             value never moves a line to other work.
-        assignment: A line for all assignments has a further topic for its `Standing` in each of them.
+        result: A line for a group or for all assignments has a further topic for the `Standing` of each result.
     """
 
     learner: str
     scope: str
     column: str
     value: str = ""
-    assignment: str = ""
+    result: str = ""
 
 
 class Standing(NamedTuple):

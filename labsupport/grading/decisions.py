@@ -337,17 +337,17 @@ class Decisions:
         }
         return [Topic(*key, column, f"{value:g}") for column, value in values.items() if value is not None]
 
-    def standing(self, key: Key, column: str, previous: Standing | None, now: Standing, name: str = "") -> Standing:
+    def standing(self, key: Key, column: str, previous: Standing | None, now: Standing, result: str = "") -> Standing:
         """Return what the work had earned when the instructor wrote a line's mark or points.
 
         Args:
             previous: What it earned in the previous results, which a line that was written by hand is based on.
-            name: The assignment, if the line may be for all of them.
+            result: Names the learner and the assignment, if the line adds points to a total or sets it.
         """
         [topic] = [one for one in self._awards(key) if one.column == column]
         seen = self._just_decided.get(topic)
-        if not key[1]:
-            topic = topic._replace(assignment=name)
+        if result and (not key[1] or self._is_for_group(key)):
+            topic = topic._replace(result=result)
             if seen is not None and set(now.work) <= set(seen):
                 self.bases[topic] = Basis(standing=now)
             seen = None
@@ -385,7 +385,7 @@ class Decisions:
         for key, line in self._lines.items():
             if is_exercise(key[1]) or line.late is not None or line.submitted:
                 topics.add(Topic(*key, SUBJECT))
-        used = [topic for topic in self.bases if topic._replace(assignment="") in topics or topic[:2] in lost]
+        used = [topic for topic in self.bases if topic._replace(result="") in topics or topic[:2] in lost]
         return {topic: self.bases[topic] for topic in used}
 
     @property

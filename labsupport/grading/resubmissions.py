@@ -144,11 +144,12 @@ def about_total(paper: Paper, learner: str, decisions: Decisions, previous: Stan
         previous: `Paper.standing` in the previous results.
     """
     now = paper.standing
+    result = f"{learner}:{paper.lesson.name}"
     for key in dict.fromkeys(key for change in paper.changes for key in change.awards):
         line = decisions.table.lines[key]
-        values = {"name": paper.lesson.name, "selector": shlex.quote(f"{learner}:{paper.lesson.name}")}
+        values = {"name": paper.lesson.name, "selector": shlex.quote(result)}
         if line.final is not None:
-            then = decisions.standing(key, "mark", previous, now._replace(of=paper.lesson.points))
+            then = decisions.standing(key, "mark", previous, now._replace(of=paper.lesson.points), result)
             computed = paper.without_final_mark().exported_points
             if _has_improved(then, now) and computed > line.final:
                 final = f"{line.final:g}"
@@ -158,7 +159,7 @@ def about_total(paper: Paper, learner: str, decisions: Decisions, previous: Stan
                     reason, paper.lesson.name, "", keep, Choice(f"Use {computed:g}", Edit(key, {"mark": ""}))
                 )
         if line.points:
-            then = decisions.standing(key, "points", previous, now, paper.lesson.name)
+            then = decisions.standing(key, "points", previous, now, result)
             if _has_improved(then, now) and paper.change.final is None:
                 without = round(max(0, paper.points - line.points * paper.factor), 2)
                 added = f"{line.points:.6f}".rstrip("0").removesuffix(".")

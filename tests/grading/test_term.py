@@ -204,6 +204,14 @@ def test_points_for_all_assignments_raise_a_question_in_each_one_whose_work_has_
     assert undecided(grade(None, "--reconfirm", "ann:01")) == []
 
 
+def test_a_groups_added_points_raise_a_question_only_for_the_member_with_an_extension(grade):
+    late = {"Lab_Pair 1_attempt_2020-01-11-09-00-00_a.ipynb": PARTLY}
+    assert grade(late, policy=DAILY, listed=PAIR, lines="Pair 1,00,1").points == {"ann": 3.7, "bob": 3.7, "cyd": 0}
+    assert grade(lines="Pair 1,00,1\nbob,00,,,,,2 days").points == {"ann": 3.7, "cyd": 0}
+    grade(None, "--reconfirm", "bob:00")
+    assert grade().points == {"ann": 3.7, "bob": 4, "cyd": 0}
+
+
 def test_points_for_an_unreadable_file_end_with_the_resubmission(grade):
     assert grade({ANN: b""}, lines="1,,,,moved to section B").status == 1
     assert grade(lines="1,00,5").points == {"ann": 5}
