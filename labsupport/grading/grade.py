@@ -372,6 +372,8 @@ def _show_export(found: Results, out: Path) -> None:
         print(printable(f"From earlier exports, to import only if you have not done so yet: {', '.join(earlier)}."))
     for export in (one for one in found.exports if one.is_new):
         print(printable(f"{out / export.name}: {export.description}"))
+    if any(one.is_new for one in found.exports):
+        print("If you review first, import only the files of the review's export.")
 
 
 def _cell(paper: Paper | None) -> str:

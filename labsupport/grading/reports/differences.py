@@ -42,4 +42,4 @@ def action(row: Difference) -> str:
         return "Yes"
     if row.is_unchosen:
         return "No: lower" if row.status is Status.LOWER else "No: it would replace that mark"
-    return "No: a mark in it needs a choice"
+    return "Recomputed after your choice on its marks"

@@ -11,5 +11,6 @@ undoing it leaves no trace.
     items     selects one learner's assignment, and the queue
     groups    sorts an exercise's answers by mistake
     forms     turns a submitted form into edits of lines
+    export    compares the marks with a gradebook, and takes the choices on its rows
     desk      keeps the marks in step with the folder, and stores the edits
 """

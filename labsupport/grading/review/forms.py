@@ -19,7 +19,7 @@ from labsupport.grading.intake import instructor, spreadsheets
 from labsupport.grading.intake.changes_table import Cells, Key
 from labsupport.grading.intake.names import Match
 from labsupport.grading.intake.submissions import index_of
-from labsupport.grading.review import groups, items, lms_forms
+from labsupport.grading.review import groups, items
 from labsupport.grading.review.desk import Desk
 from labsupport.grading.review.items import Answer, Item, Upload
 from labsupport.grading.term import reviewed
@@ -27,7 +27,7 @@ from labsupport.grading.term.submitted import short_hash
 
 Form = Mapping[str, str]
 Marks = set[tuple[str, str]]  # Each is a learner's name and an assignment's.
-ABOVE_MAXIMUM = "That is above the maximum, so a file for Moodle leaves this learner out."
+ABOVE_MAXIMUM = "That is above the maximum. Canvas accepts it, but a file for Moodle leaves this learner out."
 MAX_FIELD_LENGTH = 30_000  # A workbook's cell holds 32,767 characters, and loses the rest.
 
 
@@ -417,7 +417,12 @@ def deadline(desk: Desk, form: Form) -> Saved:
     """Settle a deadline on which the LMS and term.toml disagree."""
     if form["assignment"] not in [one.assignment for one in desk.term.questions]:
         raise Stale
-    return Saved(lms_forms.settle_deadline(desk, form["assignment"], form["key"], form["value"]), "queue")
+    key = form["key"]
+    if key not in ("due", "lms_time_zone", "keep_due") or not form["value"]:
+        raise LearnerError("The field is empty.", do="fill it in, or choose another answer")
+    desk.term.set_rule(form["assignment"], key, True if key == "keep_due" else form["value"])
+    desk.has_unexported = True
+    return Saved(f"Saved as {key} under [assignments.{form['assignment']}] in term.toml.", "queue")
 
 
 ACTIONS: dict[str, Callable[[Desk, Form], Saved]] = {

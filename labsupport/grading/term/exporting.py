@@ -19,8 +19,8 @@ from labsupport.grading.term.deliveries import Consent
 from labsupport.grading.term.ledger import Ledger, Score
 
 SAME_FILE = (
-    "This file is identical to one that you gave earlier. If you have imported or typed marks since then, download the "
-    "gradebook again."
+    "This gradebook shows the same marks as one that you gave earlier. That is fine if you have just downloaded it. "
+    "Otherwise, download it again."
 )
 WRITTEN_BEFORE = (
     "An earlier {file} had these marks, but the gradebook lacks them: {names}. If you downloaded it after your last "

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import re
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -283,7 +284,9 @@ class Ledger:
                 why = _why(old, new, paper, edits[name])
                 was_written = bool(old.exported) and str(old.exported[-1]) == old.shown
                 earlier = () if was_written else old.causes
-                rows[name] = records.replace(new, causes=tuple(dict.fromkeys([*earlier, *why])))
+                # Of two causes that differ only in a number, such as two late penalties, the later one holds.
+                latest = {re.sub(r"[\d.]+", "", cause): cause for cause in (*earlier, *why)}
+                rows[name] = records.replace(new, causes=tuple(latest.values()))
                 if new.shown != old.shown:
                     changes.append(Change(time, learner.name, name, old.shown, new.shown, _cause(old, paper, why)))
         for owner, name in sorted(vanished):
