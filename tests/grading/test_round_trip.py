@@ -89,7 +89,7 @@ def test_a_row_gives_only_the_causes_since_its_last_export(lms, grade, out):
     lms.upload(out)
     lms.edit("bob", 2)
     rows = grade(lines="ann,00,-1", listed=lms.download()).results.unchosen
-    assert [row.why for row in rows] == ["your decision", "unchanged since the last export"]
+    assert [row.why for row in rows] == ["your decision", "changed in your LMS since the last export"]
 
 
 def test_an_unchosen_row_holds_back_a_total_that_was_written_before(grade, out):

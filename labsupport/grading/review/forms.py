@@ -27,7 +27,7 @@ from labsupport.grading.term.submitted import short_hash
 
 Form = Mapping[str, str]
 Marks = set[tuple[str, str]]  # Each is a learner's name and an assignment's.
-ABOVE_MAXIMUM = "That is above the maximum. Canvas accepts it, but a file for Moodle leaves this learner out."
+ABOVE_MAXIMUM = "This mark is above the maximum. Canvas accepts it, but a file for Moodle leaves this learner out."
 MAX_FIELD_LENGTH = 30_000  # A workbook's cell holds 32,767 characters, and loses the rest.
 
 

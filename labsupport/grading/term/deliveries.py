@@ -30,7 +30,7 @@ from labsupport.grading.term.selection import ALL, Selection
 
 ROUNDING = 0.0051  # Exports have two decimals.
 FIRST_MARK = "first mark"
-UNCHANGED = "unchanged since the last export"
+EDITED = "changed in your LMS since the last export"
 LATE_ATTEMPT = "Canvas deducts for the late attempt, also from the points that were earned on time"
 
 
@@ -157,7 +157,7 @@ def _has_late_attempt(paper: Paper | None) -> bool:
 def _why(row: Difference, known: Row) -> str:
     causes = list(known.causes) if row.shown or row.status is Status.LOWER else [FIRST_MARK]
     if row.is_typed and known.exported[-1:] == (_score(row),):
-        causes = [UNCHANGED]
+        causes = [EDITED]
     if row.paper and not row.paper.has_work:
         causes = ["nothing was submitted"]
     if row.status is Status.SAME:

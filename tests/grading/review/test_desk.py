@@ -324,5 +324,5 @@ def test_naming_authors_gives_the_marks_that_a_fresh_review_computes(grade, list
 def test_points_above_the_maximum_get_a_remark(grade):
     review = Review(grade(FILES).out)
     assert "above the maximum" not in review.decide("bo", {"points": "2"}).message
-    assert "6.5 of 5. That is above the maximum" in review.decide("bo", {"points": "3.5"}).message
+    assert "6.5 of 5. This mark is above the maximum" in review.decide("bo", {"points": "3.5"}).message
     assert "above the maximum" in review.page("mark", learner="bo", assignment="00")
