@@ -151,9 +151,11 @@ def about_total(paper: Paper, learner: str, decisions: Decisions, previous: Stan
         if line.final is not None:
             then = decisions.standing(key, "mark", previous, now._replace(of=paper.lesson.points), result)
             computed = paper.without_final_mark().exported_points
-            if _has_improved(then, now) and computed > line.final:
+            has_other_maximum = then.of not in (0, paper.lesson.points) and line.final not in (0, computed)
+            if has_other_maximum or (_has_improved(then, now) and computed > line.final):
                 final = f"{line.final:g}"
-                reason = Reason(Kind.FINAL_MARK, given=final, then=_then(then), earned=computed, **values)
+                when = f"when the maximum was {then.of:g}" if has_other_maximum else _then(then)
+                reason = Reason(Kind.FINAL_MARK, given=final, then=when, earned=computed, **values)
                 keep = Choice(f"Keep {final}", Edit(key, {"mark": final}, seen=paper.work))
                 yield Question(
                     reason, paper.lesson.name, "", keep, Choice(f"Use {computed:g}", Edit(key, {"mark": ""}))

@@ -158,6 +158,20 @@ def test_a_higher_maximum_asks_about_a_final_mark(grade):
     assert grade(None, "--reconfirm", "bob").points == {"bob": 4}
 
 
+@pytest.mark.parametrize(
+    ("work", "before", "mark", "after"),
+    [(PARTLY, 100, 80, 5), (downloads.UNTOUCHED, 5, 4, 100)],
+    ids=["falls", "rises"],
+)
+def test_another_maximum_asks_about_a_final_mark_above_the_computed_one(work, before, mark, after, grade):
+    policy = "[assignments.00]\npoints = {}\n"
+    Review(grade({BOB: work}, policy=policy.format(before)).out).decide("bob", {"mark": str(mark)})
+    assert f"to {mark} when the maximum was {before}" in grade(policy=policy.format(after)).printed
+    assert not grade().points
+    grade(None, "--reconfirm", "bob")
+    assert grade().points == {"bob": mark}
+
+
 def test_a_final_mark_replaces_the_computed_one_until_it_is_removed(grade):
     policy = f"{DAILY}points = 100\n"
     review = Review(grade({attempt("bob", 12): STILL_WRONG}, policy=policy).out)
