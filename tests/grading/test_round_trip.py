@@ -14,6 +14,8 @@ from labsupport.grading.term.exporting import SAME_FILE
 from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED
 from tests.grading.review.serving import Review, fields, request, served
+from tests.grading.test_decisions import attempt
+from tests.grading.test_term import DAILY
 
 pytestmark = pytest.mark.usefixtures("small_course")
 NAMES = ("ann", "bob", "cyd")
@@ -90,6 +92,14 @@ def test_a_row_gives_only_the_causes_since_its_last_export(lms, grade, out):
     lms.edit("bob", 2)
     rows = grade(lines="ann,00,-1", listed=lms.download()).results.unchosen
     assert [row.why for row in rows] == ["your decision", "changed in your LMS since the last export"]
+
+
+def test_a_cause_that_recurs_is_the_latest_one(grade, out):
+    grade({attempt("bob", 12): PARTLY}, policy=DAILY)
+    grade(lines="bob,00,,,,,1 day")
+    grade({attempt("bob", 12, "better"): RIGHT})
+    grade(lines="bob,00,,,,,1 hour")
+    assert [one.why for one in Review(out).export().fallen] == ["the late penalty is now 20%"]
 
 
 def test_an_unchosen_row_holds_back_a_total_that_was_written_before(grade, out):

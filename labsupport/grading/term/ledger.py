@@ -286,7 +286,8 @@ class Ledger:
                 earlier = () if was_written else old.causes
                 # Of two causes that differ only in a number, such as two late penalties, the later one holds.
                 latest = {re.sub(r"[\d.]+", "", cause): cause for cause in (*earlier, *why)}
-                rows[name] = records.replace(new, causes=tuple(latest.values()))
+                causes = [cause for cause in earlier if cause in latest.values() and cause not in why]
+                rows[name] = records.replace(new, causes=(*causes, *why))
                 if new.shown != old.shown:
                     changes.append(Change(time, learner.name, name, old.shown, new.shown, _cause(old, paper, why)))
         for owner, name in sorted(vanished):
