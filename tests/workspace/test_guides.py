@@ -98,7 +98,8 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
             assert any(line.startswith("Open http://127.0.0.1:") for line in server.stdout)
         finally:
             server.terminate()
-    run([*grade_late, "--allow-unsandboxed"], course)
+    assert "1 mark has not been exported yet" in run([*grade_late, "--allow-unsandboxed"], course)
+    run([*grade, "--allow-unsandboxed"], course)  # Like the Export page, this compares the marks with the worksheet.
 
     rows = csv.DictReader((course / "results/moodle_week-01.csv").read_text("utf-8-sig").splitlines())
     # Jane's file is late by two started days, at 10% each.
