@@ -33,6 +33,7 @@ def test_the_time_of_a_second_late_version_leaves_the_first_ones_alone(grade):
     assert not grade({"bob_LATE_2_14_work.ipynb": REWRITTEN}).points
     page = review.page("mark", learner="bob", assignment="00")
     assert re.findall(r"When was (v\d) submitted\?.*?Time of (v\d)", page, re.DOTALL) == [("v3", "v3")]
+    assert re.findall(r"at most ([\d.]+) of 5", page) == ["4.5"]
     assert [review.form("bob")[name] for name in time_fields(review)] == ["", "2020-01-12 10:00", ""]
     review.decide("bob", {"submitted-v3": "2020-01-14 10:00"})
     done = grade()
