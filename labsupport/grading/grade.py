@@ -351,10 +351,10 @@ def _show_export(found: Results, out: Path) -> None:
     differing = differences.by_assignment(found)
     header = ["learner", f"{found.system} now", "new mark", "exported", "why"]
     for rows in differing.values():
-        cells = [
-            [row.person, differences.present(row, found.system), f"{row.new:g}", differences.action(row), row.why]
-            for row in rows
-        ]
+        cells = []
+        for row in rows:
+            present = differences.present(row, found.system)
+            cells.append([row.person, present, f"{row.new:g}", differences.action(row, found.system), row.why])
         print()
         print(Table(differences.heading(rows, found.system), header, [list(map(printable, row)) for row in cells]))
     if differing:

@@ -126,6 +126,18 @@ def test_a_row_can_be_chosen_over_http_whatever_the_learner_is_called(tmp_path, 
     assert [lms.mark(name) for name in names] == [5] * len(names)
 
 
+def test_a_row_that_moodle_still_lacks_is_written_again_without_a_label(grade, out):
+    lms = model_lms.Moodle(NAMES)
+    grade({lms.submit("ann"): PARTLY, lms.submit("bob"): PARTLY}, listed=lms.download())
+    assert "written before" not in grade(listed=lms.download()).printed
+    review = Review(out)
+    page = review.compare(lms.download())
+    assert "3 marks differ from Moodle" in page and "written before" not in page
+    review.export(lms.download())
+    lms.upload(out)
+    assert marks(lms) == [3, 3, 0]
+
+
 def test_a_choice_lasts_for_one_export(lms, grade, out):
     lms.upload(out)
     assert grade(None, "--accept", "ann", lines="ann,00,-1", listed=lms.download()).canvas() == {"1": "2.00"}
@@ -174,6 +186,7 @@ def test_the_export_page_includes_a_mark_that_was_written_before(lms, out):
     review = Review(out)
     page = review.compare(lms.download())
     assert page.count("Yes: written before") == 3 and SAME_FILE in page
+    assert page.index("Skip that file") < page.index("Yes: written before")
     (out / "canvas_00.csv").unlink()
     review.export(lms.download())
     lms.upload(out)

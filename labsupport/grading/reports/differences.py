@@ -34,9 +34,9 @@ def present(row: Difference, system: str) -> str:
     return f"{row.shown}, typed in {system}" if row.is_typed else row.shown or "–"
 
 
-def action(row: Difference) -> str:
+def action(row: Difference, system: str) -> str:
     """Return whether a row is exported, and if it is not, why."""
-    if row.status is Status.WRITTEN_BEFORE:
+    if row.status is Status.WRITTEN_BEFORE and system == "Canvas":  # Moodle skips a stale row itself.
         return f"{'Yes' if row.is_written else 'No'}: written before"
     if row.is_written:
         return "Yes"
