@@ -24,9 +24,10 @@ try:
         with open(target, "rb") as file:
             result = file.read()
     else:
-        with socket.socket(socket.AF_UNIX if isinstance(target, str) else socket.AF_INET) as connection:
+        family, host = (socket.AF_INET6, "::ffff:127.0.0.1") if action == "send6" else (socket.AF_INET, "127.0.0.1")
+        with socket.socket(socket.AF_UNIX if isinstance(target, str) else family) as connection:
             connection.settimeout(120)
-            connection.connect(target if isinstance(target, str) else ("127.0.0.1", target))
+            connection.connect(target if isinstance(target, str) else (host, target))
             connection.sendall(bytes.fromhex(request))
             result = connection.recv(65536)
 except OSError as error:
@@ -35,12 +36,12 @@ sys.stdout.buffer.write(result)
 """
 
 
-def send(target: int | str, request: bytes = b"") -> str:
+def send(target: int | str, request: bytes = b"", over_ipv6: bool = False) -> str:
     """Send `request` to a loopback port or a Unix socket. Return the start of the response, or the error's name.
 
     If the tests do not run as root, this is another process of the same user, to which the network looks the same.
     """
-    return _run("send", target, request)
+    return _run("send6" if over_ipv6 else "send", target, request)
 
 
 def read(path: os.PathLike[str] | str) -> str:

@@ -3,24 +3,32 @@
 from __future__ import annotations
 
 import argparse
+import asyncio
 import contextlib
 import json
+import logging
 import os
 import shutil
 import signal
 import subprocess
 import sys
+import types
 import urllib.error
+import urllib.parse
 import urllib.request
 from pathlib import Path
 
 import psutil
 import pytest
+import tornado.httpserver
+import tornado.netutil
+import tornado.web
 from jupyter_core import paths
 
-from labsupport.environment import jupyter_settings, lab
+from labsupport.environment import jupyter_settings, lab, launch_link
 from labsupport.errors import SetupError
 from labsupport.services.network import ports
+from tests import other_user
 from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -108,6 +116,11 @@ def test_the_browser_gets_a_link_that_logs_in_once(tmp_path, free_port):
                 return response.url
 
         assert "/login" in arrives_at(other, f"{link}0")
+        if other_user.CAN_SWITCH_USER and sys.platform == "linux":
+            request = f"GET {urllib.parse.urlsplit(link).path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode()
+            for over_ipv6 in {False, os.path.exists("/proc/net/tcp6")}:
+                refusal = other_user.send(free_port, request, over_ipv6)
+                assert refusal.startswith("HTTP/1.1 302") and token not in refusal
         assert arrives_at(learner, link) == address
         assert "/login" in arrives_at(other, link)
         assert arrives_at(learner, link) == page
@@ -286,3 +299,32 @@ def test_widgets_use_a_subshell_although_newer_front_ends_turn_that_off(started)
     overrides = json.loads((lab.CONFIGURATION / "labconfig" / "default_setting_overrides.json").read_text())
     assert plugin["schema"]["properties"]["commsOverSubshells"]["default"] == "perCommTarget"
     assert overrides[plugin["id"]] == {"commsOverSubshells": "perCommTarget"}
+
+
+@pytest.mark.skipif(not other_user.CAN_SWITCH_USER or sys.platform != "linux", reason="it needs root on Linux")
+@pytest.mark.parametrize("peer", ["root's relay", "outside the container"])
+def test_the_link_logs_in_unless_another_user_is_known_to_follow_it(peer, monkeypatch, tmp_path):
+    """The server believes that it is an ordinary user's. A connection from outside is in none of its tables."""
+    monkeypatch.setattr(os, "geteuid", lambda: 1000)
+    if peer == "outside the container":
+        (tmp_path / "tcp").write_text("sl local_address rem_address\n")
+        monkeypatch.setattr(launch_link, "SOCKET_TABLES", [tmp_path / "tcp", tmp_path / "absent"])
+
+    async def follow():
+        app = types.SimpleNamespace(web_app=tornado.web.Application(), base_url="/", log=logging.getLogger("lab"))
+        request = f"GET {launch_link.add(app, '/lab', '/lab?token=secret')} HTTP/1.0\r\n\r\n".encode()
+        [listener] = tornado.netutil.bind_sockets(0, "127.0.0.1")
+        server = tornado.httpserver.HTTPServer(app.web_app)
+        server.add_socket(listener)
+        port = listener.getsockname()[1]
+        try:
+            if peer == "outside the container":
+                return await asyncio.to_thread(other_user.send, port, request)
+            reader, writer = await asyncio.open_connection("127.0.0.1", port)
+            with contextlib.closing(writer):
+                writer.write(request)
+                return (await reader.read()).decode()
+        finally:
+            server.stop()
+
+    assert "token=secret" in asyncio.run(follow())
