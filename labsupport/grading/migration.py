@@ -213,6 +213,7 @@ def _recover_changes(folder: Path, found: int) -> None:
     times = collections.Counter(learner["learner"] for learner in learners)
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
+    writer.writerow(["learner", "lesson", "points", "late", "comment"])
     for index, learner in enumerate(learners):
         name = learner["learner"]
         if times[name] > 1 and len(ids) == len(learners):
@@ -226,7 +227,7 @@ def _recover_changes(folder: Path, found: int) -> None:
             for mark in lesson["exercises"]:
                 if "adjustment" in mark or "comment" in mark:
                     writer.writerow([name, mark["id"], mark.get("adjustment", ""), "", mark.get("comment", "")])
-    write_atomically(folder / instructor.CHANGES, (instructor.HEADER + text.getvalue()).encode(table_text.FOR_EXCEL))
+    write_atomically(folder / instructor.CHANGES, text.getvalue().encode(table_text.FOR_EXCEL))
 
 
 def read_grades(folder: Path) -> dict[str, Any]:

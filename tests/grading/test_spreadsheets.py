@@ -21,6 +21,8 @@ CHANGES = [
     ["Zoë Müller", 2, "", True, ""],
 ]
 
+FEW_COLUMNS = "learner,lesson,points,late,comment\n"
+
 
 def text(rows: list[list], **options: object) -> str:
     buffer = io.StringIO()
@@ -131,7 +133,7 @@ def test_a_class_list_that_cannot_be_read_names_the_cause(data, cause, tmp_path)
     ],
 )
 def test_a_typed_change_is_understood(line, scope, change, tmp_path):
-    (tmp_path / "changes.csv").write_text(f"{instructor.HEADER}{line}\n", "utf-8")
+    (tmp_path / "changes.csv").write_text(f"{FEW_COLUMNS}{line}\n", "utf-8")
     assert instructor.read_changes(tmp_path).lines == {("ann", scope): change}
 
 
@@ -145,6 +147,6 @@ def test_a_typed_change_is_understood(line, scope, change, tmp_path):
     ],
 )
 def test_an_ambiguous_change_names_the_line_and_the_cause(line, cause, tmp_path):
-    (tmp_path / "changes.csv").write_text(f"{instructor.HEADER}{line}\n", "utf-8")
+    (tmp_path / "changes.csv").write_text(f"{FEW_COLUMNS}{line}\n", "utf-8")
     with pytest.raises(LearnerError, match=f"(?s)line 2.*{cause}"):
         instructor.read_changes(tmp_path)

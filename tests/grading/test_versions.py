@@ -290,7 +290,7 @@ def test_the_page_of_a_learner_with_one_version_names_no_version(term):
 
 def test_the_table_gets_the_column_version_only_when_a_line_needs_it(tmp_path):
     path = tmp_path / instructor.CHANGES
-    path.write_text(instructor.HEADER)
+    path.write_text("learner,lesson,points,late,comment\n")
     path.write_bytes(ChangesTable(path, Policy()).edited({("ann", "00.1"): {"mark": "1"}}))
     assert "version" not in path.read_text()
     path.write_bytes(ChangesTable(path, Policy()).edited({("ann", "00.1 v2"): {"mark": "2"}}))

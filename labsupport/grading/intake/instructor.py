@@ -1,10 +1,10 @@
 """Read the instructor's decisions from ``changes.csv`` in the results folder.
 
-    learner,lesson,points,late,comment,belongs_to
-    Jane Doe,12,,no,was ill,
-    4711,12.1,1.5,,half of it works,
-    Jo Roe,12.2,0,,,
-    jd_laptop,,,,,Jane Doe
+    learner,lesson,version,mark,points,late,comment,belongs_to
+    Jane Doe,12,,,,no,was ill,
+    4711,12.1,,1.5,,,half of it works,
+    Jo Roe,12.2,,,0,,,
+    jd_laptop,,,,,,,Jane Doe
 
 docs/grading.md describes the columns. A line's scope is its `lesson`, followed by its `version` if it has one, as in
 "12.1 v2" or "week-01, v2". This module only parses the table; `grading.decisions` says what each line applies to.
@@ -32,7 +32,7 @@ from labsupport.lessons import catalogue, omissions
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
 Key = tuple[str, str]  # A line's learner as written, and its scope.
-HEADER = "learner,lesson,points,late,comment\n"
+HEADER = "learner,lesson,version,mark,points,late,comment,belongs_to\n"  # The lines in the manual have these columns.
 DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
 KNOWN_COLUMNS = ("learner", "lesson", "version", *DECISION_COLUMNS)
 COLUMNS = {letters(name): name for name in KNOWN_COLUMNS}
