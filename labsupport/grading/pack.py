@@ -27,7 +27,7 @@ from labsupport.checks.exercise import Lesson
 from labsupport.environment import packages
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
-from labsupport.grading import renamed
+from labsupport.grading import linked_files, renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.intake import advice, linking
@@ -53,9 +53,9 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
         setbacks: Describes each exercise whose latest check did worse than an earlier one. The learner may have
             repaired it since, so this does not affect the exit status.
     """
-    more = [path for path in arguments.files if LESSON_NAME.fullmatch(str(path)) and not _is_own_file(path)]
+    more = [path for path in arguments.files if _is_name_of_work(path)]
     named = [Path(os.path.abspath(path)) for path in arguments.files if path not in more]
-    names = sorted({str(name).zfill(2) for name in (*arguments.lesson.split(","), *more)})
+    names = _lessons_in([*arguments.lesson.split(","), *map(str, more)])
     if not set(catalogue.by_name(catalogue.assignable())).issuperset(names):
         catalogue.add_lessons_beside_notebook()
     groups = {name: catalogue.named(name) for name in names}
@@ -74,7 +74,9 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
                 lessons += [learners_pristine(other)] if other.number not in numbers else []
     reader = Reader(lessons)
     left_out: dict[Path, str] = {}
-    paths = sorted({path for name in names for path in _select(reader, name, named, numbers, left_out)})
+    with_text: dict[Path, Lesson] = {}
+    answers = {path for name in names for path in _select(reader, name, named, numbers, left_out, with_text)}
+    paths = sorted({*answers, *linked_files.pictures(with_text, left_out)})
     root = Path(os.path.commonpath([path.parent for path in paths]))
     if any(path.suffix == ".py" for path in paths) and not (root / "lessons").is_dir():
         root = root.parent  # The folder may be a package, whose name the imports need.
@@ -101,9 +103,33 @@ def main(arguments: argparse.Namespace, setbacks: Callable[[Lesson], Sequence[st
     return int(not is_ready)
 
 
-def _is_own_file(path: Path) -> bool:
-    """Return whether an argument that looks like a lesson is a path. In lessons/, "tour" is also the tour's folder."""
-    return path.exists() and str(path) != catalogue.TOUR_NAME
+def _assignments() -> dict[str, route.Assignment]:
+    """Return the assignments of the class's edition, by their names in lower case."""
+    return {one.name.casefold(): one for one in route.current() or ()}
+
+
+def _is_name_of_work(argument: Path) -> bool:
+    """Return whether an argument names work instead of a path. In lessons/, "tour" is also the tour's folder."""
+    word = str(argument)
+    if argument.exists() and word != catalogue.TOUR_NAME:
+        return False
+    return bool(LESSON_NAME.fullmatch(word)) or word.casefold() in _assignments()
+
+
+def _lessons_in(words: Sequence[str]) -> list[str]:
+    """Return the names of the lessons that some words stand for. An assignment stands for each that it takes from."""
+    assignments = _assignments()
+    names = set()
+    for word in words:
+        if LESSON_NAME.fullmatch(word) or not assignments:
+            names.add(word.zfill(2))
+        elif word.casefold() in assignments:
+            for item in assignments[word.casefold()].work:
+                names.add(catalogue.name_of(catalogue.lesson_of(item)) if "." in item else item)
+        else:
+            choices = ", ".join(one.name for one in assignments.values())
+            raise LearnerError(f"There is no assignment {word}.", do=f"name a lesson's number, or one of {choices}")
+    return sorted(names)
 
 
 def learners_pristine(lesson: Lesson) -> Pristine:
@@ -126,12 +152,18 @@ def learners_pristine(lesson: Lesson) -> Pristine:
 
 
 def _select(
-    reader: Reader, lesson: str, named: Sequence[Path], packed: Sequence[str], left_out: dict[Path, str]
+    reader: Reader,
+    lesson: str,
+    named: Sequence[Path],
+    packed: Sequence[str],
+    left_out: dict[Path, str],
+    with_text: dict[Path, Lesson],
 ) -> list[Path]:
     """Return the files that answer a lesson or the tour, with their modules. `named` replaces the search.
 
     Args:
         left_out: Receives the copies that may have other answers, but cannot be packed, each with the reason.
+        with_text: Receives the notebooks among the files, each with its lesson.
     """
     own = {one.number: one for one in catalogue.named(lesson)}
     folders = [path if path.is_dir() else _above_packages(path.parent) for path in named]
@@ -178,6 +210,9 @@ def _select(
             f"No file of {_in_words(lesson)} was found in {', '.join(map(str, named or folders))}.",
             do=f"name your file, as in: labsupport pack {lesson} FILE",
         )
+    for work in works:
+        if work.hand_in.path.endswith(".ipynb"):
+            with_text[Path(work.hand_in.path)] = own[work.parsed.lesson]
     # An empty __init__.py looks like any other, so files are matched by the end of their path too.
     used = {(place, text) for work in works for files in work.files for place, text in files.items()}
     needed = [

@@ -19,13 +19,12 @@ from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.attempts import Attempt
 from labsupport.grading.assembly.written import prose_cells, written_answers
 from labsupport.grading.collect import MAX_VERSIONS
-from labsupport.grading.intake import archives, ungraded
+from labsupport.grading.intake import archives, backed_up, ungraded
 from labsupport.grading.intake.reader import CELL_ID
 from labsupport.lessons import catalogue
-from labsupport.publish import backups
 from labsupport.questions.question import SETUP_CELL, call_in, is_written
 
-NO_WORK = {*archives.SKIPPED, backups.FOLDER, catalogue.CHECKS_FOLDER, "node_modules"}
+NO_WORK = {*archives.SKIPPED, catalogue.CHECKS_FOLDER, "node_modules"}
 NOT_SEARCHED = {*NO_WORK, *answer_files.COURSE_FOLDERS, "build"}
 MAX_DEPTH = 4  # A learner's files are searched in this many levels of subfolders.
 TOO_OLD = f"the grader reads only {MAX_VERSIONS} versions of a lesson, and it is older than the others"
@@ -86,9 +85,10 @@ def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:
 
 
 def own_files(folder: Path, skipped: Collection[str] = NOT_SEARCHED) -> Iterator[Path]:
-    """Yield the files in and below a folder, without hidden ones and those in the `skipped` subfolders."""
+    """Yield the files in and below a folder, without hidden ones, the course's backups and `skipped` subfolders."""
     for here, subfolders, names in os.walk(folder):
         subfolders[:] = [name for name in subfolders if name not in skipped and not name.startswith(".")]
+        subfolders[:] = [name for name in subfolders if not backed_up.is_backup(Path(here).name, name, "")]
         if "pyvenv.cfg" in names or len(Path(here).relative_to(folder).parts) == MAX_DEPTH:
             subfolders.clear()
         yield from (Path(here, name) for name in names if not name.startswith("."))

@@ -64,7 +64,7 @@ def test_every_distinct_answer_is_packed_and_tested_once_wherever_it_is(lessons,
     others[f"{original.stem}-Copy1.ipynb"] = draw.choice(["blank", "right", "empty"])
     newest = {}
     for age, (name, other) in enumerate(others.items()):
-        folder = draw.choice([original.parent, lessons / "old/week 1", lessons.parent])
+        folder = draw.choice([original.parent, lessons / "old/week 1", lessons / "backups", lessons.parent])
         folder.mkdir(parents=True, exist_ok=True)
         save(folder / name, exercise.id, other)
         os.utime(folder / name, (0, 1000 - age))
