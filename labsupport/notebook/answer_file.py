@@ -6,6 +6,7 @@ import contextlib
 import importlib
 import importlib.util
 import os
+import re
 import sys
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
@@ -17,6 +18,9 @@ from labsupport.checks.answer import Answer
 from labsupport.copying.packing import EVERYWHERE
 from labsupport.errors import LearnerError
 from labsupport.observe.child.main import unload_files
+
+LOADER = "<frozen loader>"
+ABSENT_NAME = re.compile(r"cannot import name '(\w+)' from")
 
 
 class AnswerFile:
@@ -57,7 +61,7 @@ class AnswerFile:
     def answer(self, names: Sequence[str]) -> Answer:
         """Return an `Answer` with the objects called `names`. The file runs only in the check's child processes."""
         loader = f"from {self.module} import {', '.join(names)}"
-        return Answer(names, "source", loader.encode(), "<frozen loader>", files=self.files)
+        return Answer(names, "source", loader.encode(), LOADER, files=self.files)
 
     def objects(self, names: Sequence[str]) -> list[Any]:
         """Import the current contents of the file into this process, and return the objects called `names`.
@@ -80,6 +84,19 @@ class AnswerFile:
         if absent:
             raise LearnerError(f"{self.path} does not define {', '.join(absent)}.", do="define it at the top level")
         return [getattr(module, name) for name in names]
+
+
+def absent_name(answer: Answer) -> str:
+    """Return a name that a finished check could not import from the learner's file, or "".
+
+    Only running the file can tell, because it may create its names in any way.
+    """
+    for failure in (child.failure for child in answer.children):
+        if failure and failure.kind == "ImportError" and answer.name == LOADER:
+            is_own_import = any(frame.file != LOADER for frame in failure.frames)
+            if not is_own_import and (match := ABSENT_NAME.match(failure.message)):
+                return match[1]
+    return ""
 
 
 def _read(path: Path) -> str:

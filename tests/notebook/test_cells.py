@@ -113,3 +113,18 @@ def test_entries_are_kept_in_memory_until_the_progress_file_is_writable(monkeypa
 def test_every_lesson_is_in_the_catalogue_once_and_in_order():
     numbers = [lesson.number for lesson in catalogue.lessons()]
     assert numbers == sorted(set(numbers))
+
+
+@pytest.mark.parametrize("exercise", ["19.1", "T.1"])
+@pytest.mark.parametrize("source", ["# HybridClock, live_workers\nother = 1", "from math import *"])
+def test_a_file_that_lacks_a_name_is_told_so(tmp_path, exercise, source):
+    (tmp_path / "mine.py").write_text(source)
+    verdict = cells.check_file(exercise, tmp_path / "mine.py").verdict
+    assert "mine.py does not define `" in verdict.summary
+    assert (verdict.requirement, "ImportError" in str(verdict)) == ("", False)
+
+
+def test_a_files_own_failed_import_is_not_taken_for_a_missing_name(tmp_path):
+    (tmp_path / "mine.py").write_text("from math import HybridClock")
+    verdict = cells.check_file("19.1", tmp_path / "mine.py").verdict
+    assert "ImportError" in verdict.summary and "mine.py does not define" not in verdict.summary
