@@ -362,7 +362,7 @@ class ScriptedWorld(World):
         """Step a server's clock to `offset_s` ahead of the true time. Its timers and sleeps are not affected."""
         host = self._host(server)
         host.offset = offset_s + self.now_s * (1 - host.rate)
-        self.remark(f"time on {server} is off by {offset_s * 1000:+.0f} ms")
+        self.remark(f"lets the check set the clock of {server} to the true time {offset_s * 1000:+.0f} ms")
 
     def hold_timers(self, server: str) -> None:
         """Postpone a server's timers, sleeps and RPC timeouts, so that it still awaits a response that is held."""

@@ -296,9 +296,10 @@ LESSON = Lesson(
                 "sends_workers_away": "Your coordinator sent Leave before the job was finished. Those workers stopped "
                 "asking for tasks, although more work can appear when the job arrives, a phase starts or a task times "
                 "out. If no task is available yet, ignore the Free message.",
-                "never_reassigns": "Your coordinator assigned a task once and then waited forever for its result. A "
-                "crashed worker or a lost message produces no notification. Record when you assigned each task, in the "
-                "map and the reduce phase alike, and reassign it if there is no result after two seconds.",
+                "never_reassigns": "Your coordinator assigned a task once, got no result, and did not reassign it in "
+                "time. A crashed worker or a lost message produces no notification. Record when you assigned each "
+                "task, in the map and the reduce phase alike, and reassign it if there is no result after two seconds. "
+                "Timers take seconds, not milliseconds.",
                 "counts_twice": "Your coordinator used more than one result for the same task. Messages can be "
                 "duplicated, and a reassigned task can be completed by both of its workers. Use the first result of "
                 "each task, and ignore any later ones.",

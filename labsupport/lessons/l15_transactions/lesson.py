@@ -82,8 +82,8 @@ LESSON = Lesson(
                     "abort, so do that after a timeout."
                 ),
                 "changes_decision": (
-                    "Your coordinator announced both commit and abort for one transaction, without having crashed. "
-                    "Participants act on the first decision that they receive. Record every decision before you send "
+                    "Your coordinator announced both commit and abort for one transaction, with no crash in between. "
+                    "Participants act on the first decision that they receive. Save every decision before you send "
                     "it, including an abort in response to an inquiry, and ignore votes and timeouts afterward."
                 ),
                 "decides_alone": (
@@ -104,9 +104,9 @@ LESSON = Lesson(
                     "an unknown transaction, and vote no on a later Prepare."
                 ),
                 "forgets_vote": (
-                    "Your participant voted yes, crashed, and then forgot or aborted the transaction. The coordinator "
-                    "had counted that vote and committed. Save the prepared state before you send the vote, and "
-                    "remain prepared after a restart."
+                    "Your participant voted yes, crashed, and then reported the transaction as aborted or unknown, "
+                    "although the coordinator committed it. Save the prepared state before you send the vote, and "
+                    "remain prepared, also after a restart."
                 ),
                 "forgets_locks": (
                     "After a restart, your participant gave away an item that it had promised to another transaction. "
@@ -511,7 +511,7 @@ LESSON = Lesson(
                     "send the first compensation, and never go forward from that state."
                 ),
                 "forgets_saga": (
-                    "Your orchestrator crashed in the middle of an order, and did not finish it after the restart. "
+                    "Your orchestrator crashed after it had begun an order, and did not finish it after the restart. "
                     "The steps that had already run were neither completed nor undone. Save the order and its "
                     "progress before each request, and resume all unfinished orders at startup."
                 ),

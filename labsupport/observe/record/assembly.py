@@ -26,7 +26,7 @@ MAX_EARLIER_MISTAKES = 2
 SENT_BY_CALLER = ("RabbitMQ",)
 CLEAN_EXIT = "exits with status 0"
 END_OF_SETUP = "check: begins a later test case; the steps above are the setup from an earlier one"
-START_OF_LAST_CASE = "check: begins this test case; the steps above are from an earlier one"
+START_OF_LAST_CASE = "check: begins this test case, which examines what your code did above"
 
 
 class _Found(NamedTuple):

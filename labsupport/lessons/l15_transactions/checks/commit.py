@@ -550,7 +550,11 @@ class CommitCheck(TransactionTrial):
                 "as aborted",
                 expected="one outcome, which never changes",
                 show=self.about(booking),
-                about=[self.report(booking, committed[0], commit=True), self.report(booking, aborted[0], commit=False)],
+                about=[
+                    self.report(booking, committed[0], commit=True),
+                    self.report(booking, aborted[0], commit=False),
+                    *self.first_announcements(booking).values(),
+                ],
                 requirement=3,
             )
         for name, state in observed.final.items():
@@ -596,7 +600,7 @@ class CommitCheck(TransactionTrial):
                 if unapproved:
                     misconception = self.explain_disagreement(unapproved[0])
                 else:
-                    misconception = "forgets_locks" if has_crashed(self.trace, name) else "ignores_locks"
+                    misconception = "forgets_locks" if self.has_crashed_with_lock(name, pair) else "ignores_locks"
                 self.must(
                     False,
                     misconception=misconception if self.diagnose else "",
@@ -745,7 +749,7 @@ class CommitCheck(TransactionTrial):
             are_duplicated = len(votes) > len({event.message for event in votes})
             return "counts_duplicate_votes" if are_duplicated else "commits_without_all_votes"
         if len(outcomes) == 2:
-            return "forgets_decision" if has_crashed(self.trace, COORDINATOR) else "changes_decision"
+            return "forgets_decision" if self.has_crashed_between_outcomes(booking) else "changes_decision"
         if self.has_changed_vote(booking):
             return "changes_vote"
         # The remaining mistakes are those of a participant that voted yes and then departed from the decision.
@@ -753,8 +757,23 @@ class CommitCheck(TransactionTrial):
             wrong_states = ("aborted", "unknown") if True in outcomes else ("committed",)
             for name, state in self.observed[booking].reports:
                 if name in approvals and state in wrong_states:
-                    return "forgets_vote" if has_crashed(self.trace, name) else "decides_alone"
+                    vote = self.find("send", "vote", booking, name, yes=True)[0]
+                    reports = self.find("send", "state", booking, name, state=state)
+                    report = next((event for event in reports if event.index > vote.index), None)
+                    has_forgotten = True in outcomes and report and has_crashed(self.trace, name, vote, report)
+                    return "forgets_vote" if has_forgotten else "decides_alone"
         return ""
+
+    def has_crashed_with_lock(self, name: str, pair: Sequence[Booking]) -> bool:
+        """Return whether a participant crashed after the Prepare of its first approval, and before its second one."""
+        approvals = {booking.txid: self.find("send", "vote", booking, name, yes=True)[0] for booking in pair}
+        first, second = sorted(pair, key=lambda booking: approvals[booking.txid].index)
+        prepare = next(iter(self.find("deliver", "prepare", first, name)), approvals[first.txid])
+        return has_crashed(self.trace, name, prepare, approvals[second.txid])
+
+    def has_crashed_between_outcomes(self, booking: Booking) -> bool:
+        """Return whether the coordinator crashed after its first announcement, and before its first opposite one."""
+        return has_crashed(self.trace, COORDINATOR, *self.first_announcements(booking).values())
 
     def explain_doubt(self, booking: Booking, name: str, deadline_s: float) -> str:
         """Return the mistake that explains why a participant is still prepared, or "" if none is proven."""
@@ -768,13 +787,16 @@ class CommitCheck(TransactionTrial):
 
     def coordinator_outcomes(self, booking: Booking, until_s: float = math.inf) -> set[bool]:
         """Return the outcomes that the coordinator has announced in any message. True stands for a commit."""
+        return {outcome for outcome, event in self.first_announcements(booking).items() if event.at_s <= until_s}
+
+    def first_announcements(self, booking: Booking) -> dict[bool, Event]:
+        """Return the first message in which the coordinator stated each outcome, in order."""
         decisions = self.find("send", "decision", booking, COORDINATOR)
         results = self.find("send", "book_result", booking, COORDINATOR)
-        return {
-            bool(event.fields.get("commit", event.fields.get("committed")))
-            for event in (*decisions, *results)
-            if event.at_s <= until_s
-        }
+        firsts: dict[bool, Event] = {}
+        for event in sorted([*decisions, *results], key=lambda event: event.index):
+            firsts.setdefault(bool(event.fields.get("commit", event.fields.get("committed"))), event)
+        return firsts
 
     def has_changed_vote(self, booking: Booking) -> bool:
         """Return whether a participant voted both ways without having crashed or received a decision."""

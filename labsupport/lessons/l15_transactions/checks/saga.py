@@ -709,9 +709,11 @@ class SagaCheck(TransactionTrial):
 
     def explain_leftover(self, order: SubmitOrder) -> str:
         """Return the mistake that explains a reservation or a payment without a shipment, or "" if none is proven."""
-        if has_crashed(self.trace, "orders"):
+        requests = [event for step in ("reserve", "charge") for event in self.sent(step, order)]
+        first_request = min(requests, key=lambda event: event.index, default=None)
+        if first_request and has_crashed(self.trace, "orders", after=first_request):
             return "forgets_saga"
-        if has_crashed(self.trace, "payments"):
+        if has_crashed(self.trace, "orders") or has_crashed(self.trace, "payments"):
             return ""
         step = "charge" if self.effects[order.order_id].paid else "reserve"
         compensation = COMPENSATIONS[step]

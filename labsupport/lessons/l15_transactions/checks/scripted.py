@@ -176,9 +176,10 @@ def messages(trace: Trace, kind: str, wire_type: str, node: str = "", **fields: 
     ]
 
 
-def has_crashed(trace: Trace, node: str) -> bool:
-    """Return whether `node` crashed during the run."""
-    return any(record[1] == "crash" and record[2] == node for record in trace.records)
+def has_crashed(trace: Trace, node: str, after: Event | None = None, before: Event | None = None) -> bool:
+    """Return whether `node` crashed during the run, or only between the given events."""
+    period = trace.records[after.index if after else 0 : before.index if before else None]
+    return any(record[1] == "crash" and record[2] == node for record in period)
 
 
 def drop_incoming(node: str, nodes: Sequence[str], at_s: float, for_s: float) -> Partition:

@@ -454,7 +454,7 @@ class CommitWaitCheck(MonitoredTrial):
         self.burst_end_ms = 0.0
         self.wait(STARTUP_S + 0.1003)
         for shard, bound_ms in self.bounds_ms.items():
-            self.world.remark(f"time on {shard} has an error bound of {bound_ms} ms")
+            self.world.remark(f"keeps the clock of {shard} within {bound_ms} ms of the true time")
 
     def set_clock(self, shard: str, error: float) -> None:
         self.world.set_clock(shard, error * self.bounds_ms[shard] / 1000)
