@@ -39,6 +39,7 @@ from typing import Any, ClassVar, NoReturn
 
 from labsupport.checkers.finding import Finding
 from labsupport.checks.answer import Answer
+from labsupport.checks.excerpt import FAULTS, excerpt
 from labsupport.checks.in_process import InProcessSession
 from labsupport.checks.node_judge import Apart, BaseSession, Raised, RemoteNode, Session
 from labsupport.checks.run import (
@@ -63,7 +64,7 @@ from labsupport.node.history import Ending, History, Operation
 from labsupport.node.letters import letter
 from labsupport.node.messages import RequestFailed
 from labsupport.node.runner import SECOND
-from labsupport.node.spacetime import MAX_DESCRIPTION_CHARS, drawn
+from labsupport.node.spacetime import MAX_DESCRIPTION_CHARS
 from labsupport.node.trace import Event, Trace
 from labsupport.node.verdict import FailedAssertion
 from labsupport.sim import watchdog
@@ -80,9 +81,8 @@ SEEDS = 10**6  # The seed of each simulation is chosen at random below this numb
 # If a simulation produces this many events in one simulated second, the check assumes an endless flood of messages.
 # Correct answers stay below a third of this limit.
 MAX_EVENTS_PER_S = 8_000
-MAX_EVIDENCE_LINES = 28  # A verdict shows about this many lines of a trace, and omits the middle of a longer one.
+MAX_EVIDENCE_LINES = 28  # A verdict shows this many notes, and this many events before an exception.
 # These kinds of trace events describe faults. A verdict shows them along with the events that a test case selects.
-FAULTS = ("crash", "restart", "pause", "resume", "partition", "heal")
 
 Nodes = int | Iterable[str] | Mapping[str, type[Node]]
 
@@ -622,7 +622,8 @@ class Trial:
         if self.run is None and not isinstance(error, FailedAssertion):
             raise ReplayEnded
         story = self._story(lambda event: not shown or event.label in shown or event.kind == "error")
-        last = Trace(story.nodes, story.records[-MAX_EVIDENCE_LINES:], story.seed)
+        earlier_faults = [record for record in story.records[:-MAX_EVIDENCE_LINES] if record[1] in FAULTS]
+        last = Trace(story.nodes, [*earlier_faults, *story.records[-MAX_EVIDENCE_LINES:]], story.seed)
         about = self.world.trace.events[-1 if violated.event is None else violated.event]
         if isinstance(error, LabError):
             explanation = LabError(violated.sentence, cause=error.cause, do=error.do)
@@ -679,6 +680,15 @@ class Trial:
 
         return Trace(story.nodes, filter(belongs, self.world.records), story.seed)
 
+    def _printed(self, story: Trace, named: Sequence[int]) -> list[str]:
+        """Return the lines that show `story`, with the events of the whole trace that have the indexes `named`."""
+        records = self.world.trace.records
+        own = {id(records[index]) for index in named}
+        selected = own | {id(record) for record in story.records}
+        whole = Trace(story.nodes, [record for record in records if id(record) in selected], story.seed)
+        places = {index for index, record in enumerate(whole.records) if id(record) in own}
+        return excerpt(whole, places, {event.message for event in self.world.trace.of_kind("deliver")})
+
     def _other_notes(self, story: Trace, trace: Trace) -> list[str]:
         """Return the last notes of the learner's nodes, except for the kinds of note that `story` already shows."""
         shown = [event.label for event in story.of_kind("note")]
@@ -716,20 +726,12 @@ class Trial:
             violated.evidence = found
             self.world.violation = violated
             raise ReplayEnded
-        lines = drawn(story, lines=len(story), saves=True).splitlines()
-        if (omitted := len(lines) - 1 - MAX_EVIDENCE_LINES) > 1:
-            half = MAX_EVIDENCE_LINES // 2
-            # The results of operations are usually what the verdict is about, so keep them unless there are many.
-            results = [line for line in lines[1 + half : -half] if " gets the result " in line]
-            if len(results) >= half:
-                results = []
-            lines[1 + half : -half] = [f"          ... {omitted - len(results)} events are not shown ...", *results]
         self.run.reject(
             misconception=misconception,
             summary=sentence,
             expected=expected,
             got=got,
-            evidence=[*more, *lines, *self._other_notes(story, trace)],
+            evidence=[*more, *self._printed(story, found.events), *self._other_notes(story, trace)],
             trace=self._with_origins(story),
             again=self.run.exercise.replay_call(self.title, self.seed, fingerprint(trace)),
             requirement=requirement,

@@ -7,7 +7,7 @@ words.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from labsupport.node.text import cut
 from labsupport.node.trace import Event, Trace
@@ -37,22 +37,29 @@ def drawn(trace: Trace, *, lines: int = MOST_LINES, saves: bool = False) -> str:
        1.1000 o      n1 restarts
     """
     events = [event for event in trace if event.kind != "save" or saves]
-    arrived = {event.message for event in events if event.kind == "deliver"}
-    busy = {event.node for event in events if event.kind != "start"} | {event.peer for event in events}
-    lanes = [name for name in trace.nodes if name in busy] or list(trace.nodes)
     left_out = max(0, len(events) - lines)
+    arrived = {event.message for event in events if event.kind == "deliver"}
+    heading, rows = drawn_rows(trace.nodes, events, arrived, left_out)
+    notice = [f"          ... {left_out} earlier events are not shown ..."] if left_out else []
+    return "\n".join([heading, *notice, *rows.values()])
+
+
+def drawn_rows(
+    nodes: Sequence[str], events: Sequence[Event], arrived: Collection[int | None], left_out: int = 0
+) -> tuple[str, dict[int, str]]:
+    """Return a diagram's heading, and the row of each event by its index, except for the first `left_out` events."""
+    busy = {event.node for event in events if event.kind != "start"} | {event.peer for event in events}
+    lanes = [name for name in nodes if name in busy] or list(nodes)
     down: set[str] = set()
     for event in events[:left_out]:
         _follow(event, down)
     width = max([WIDTH, *(len(name) + 2 for name in lanes)])
-    shown = [" " * 10 + "".join(f"{name:<{width}}" for name in lanes).rstrip()]
-    if left_out:
-        shown.append(f"          ... {left_out} earlier events are not shown ...")
+    rows = {}
     for event in events[left_out:]:
         _follow(event, down)
         if event.node in lanes or not event.node:
-            shown.append(_line(event, lanes, width, down, event.message in arrived))
-    return "\n".join(shown)
+            rows[event.index] = _line(event, lanes, width, down, event.message in arrived)
+    return " " * 10 + "".join(f"{name:<{width}}" for name in lanes).rstrip(), rows
 
 
 def _follow(event: Event, down: set[str]) -> None:
