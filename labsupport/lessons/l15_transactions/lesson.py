@@ -82,9 +82,9 @@ LESSON = Lesson(
                     "abort, so do that after a timeout."
                 ),
                 "changes_decision": (
-                    "Your coordinator announced both commit and abort for one transaction, with no crash in between. "
-                    "Participants act on the first decision that they receive. Save every decision before you send "
-                    "it, including an abort in response to an inquiry, and ignore votes and timeouts afterward."
+                    "Your coordinator announced both commit and abort for one transaction, and did not crash "
+                    "in between. Participants act on the first decision that they receive. Save every decision before "
+                    "you send it, including an abort in response to an inquiry, and ignore later votes and timeouts."
                 ),
                 "decides_alone": (
                     "Your participant voted yes and then ended the transaction without the coordinator's decision. "

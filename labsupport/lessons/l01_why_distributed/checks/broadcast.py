@@ -19,6 +19,7 @@ from labsupport.checks.trial import Trial, mentions, names_of
 from labsupport.node.codec import text
 from labsupport.node.faults import Crash, Link, Partition, Planned
 from labsupport.node.history import Ending
+from labsupport.node.runner import SECOND
 from labsupport.node.trace import Event
 from labsupport.sim.evidence import Last
 from labsupport.workloads import Step
@@ -308,7 +309,9 @@ class Broadcasts(Trial):
             )
             if not count:
                 holders = [name for name in counts if counts[name][text(value)]]
-                forgot = self.asked[operation.client] not in holders and trace.of_kind("crash")
+                asked = self.asked[operation.client]
+                crashes_s = [crash.at_s for crash in trace.of_kind("crash") if crash.node == asked]
+                forgot = asked not in holders and any(at_s * SECOND >= operation.called for at_s in crashes_s)
                 if if_missing is None:
                     misconception = self.diagnose_crash(value, holders)
                 elif forgot:
