@@ -33,10 +33,15 @@ NO_SOCKETS = (
     "under Landlock, a question can open sockets only if its notebook uses Redis, Nats or RabbitMQ, "
     "so grade again on a machine with namespaces (see docs/hosting.md)"
 )
+ONLY_GIVEN_FILES = (
+    "a question has no internet in the sandbox, and only the files that `release` lists. If the notebook reads a URL "
+    "or an absolute path, save that file beside it, read it by name, and release again. Otherwise run `release` on "
+    "that machine to test the solution"
+)
 SAVED_PASS = "the saved notebook shows PASS for {exercise}, but the grader's verdict is {outcome}: {summary}"
 SPOILED = (
-    "this answer does better with your solutions in place of the learner's other answers, "
-    "so those have probably spoiled the data or the server that its tests use"
+    "this answer does better with your solutions in place of the learner's other answers and without their added "
+    "cells, so those have probably spoiled the data or the server that its tests use"
 )
 # This text omits the seed, because Gradescope shows it to learners who can still resubmit.
 SEED_FAILURE = "passes the check with the default seed, but fails with the class's seed"
@@ -159,7 +164,7 @@ class Verdicts:
             advice = "grade again without that worker, or with another --seed"
         exercises = (exercise for one in self.lessons.values() for exercise in one.lesson.exercises)
         if has_failed and any(isinstance(one, Question) and one.id == judgment.verdict.exercise for one in exercises):
-            advice = "run `release` on that machine to test the solution"  # No seed changes a question's verdict.
+            advice = ONLY_GIVEN_FILES  # No seed changes a question's verdict.
             if os.strerror(errno.EAFNOSUPPORT) in f"{judgment.review} {judgment.verdict.summary}":
                 advice = NO_SOCKETS
         return SUSPECT_FAILURE.format(

@@ -220,7 +220,8 @@ class _Trial:
             is_given = not (cell["id"] in tests or reading.is_answer(dict(cell)))
             advice = f"; if no answer or test needs it, give it the tag {SKIP_TAG}" if is_given else ""
             name = tests.get(cell["id"]) or conversion.describe(cell)
-            yield f"{name} takes {max(times):.0f} s, or {sum(times):.0f} s for each learner that you grade{advice}"
+            cost = f"{sum(times):.0f} s for each learner that you grade, and again for each failed answer below it"
+            yield f"{name} takes {max(times):.0f} s, or {cost}{advice}"
 
     def problems(self, questions: Sequence[Question], runs: SolutionRuns) -> Iterator[str]:
         """Describe each solution that does not pass, and each starter that does."""

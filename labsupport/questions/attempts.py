@@ -72,7 +72,7 @@ def retries(tests: str, cells: Sequence[Cell], may_guess: bool) -> Iterator[list
         replaced = answered if may_guess else answered - set(cells[own].names)
         if is_added and one.binds & (replaced - only_earlier) and not one.is_import:
             others.add(position)
-        elif not (defines or isinstance(node, DEFINITIONS) or one.binds_anything or _is_magic(cell.source)):
+        elif not (defines or isinstance(node, DEFINITIONS) or one.binds_anything or is_magic(cell.source)):
             prepares = names.touched(position) & needed & names.mutable or one.binds & needed
             if position.cell > own or one.changes & given & names.mutable or not prepares:
                 others.add(position)
@@ -80,7 +80,7 @@ def retries(tests: str, cells: Sequence[Cell], may_guess: bool) -> Iterator[list
     yield without(cells, trials | others)
 
 
-def _is_magic(source: str) -> bool:
+def is_magic(source: str) -> bool:
     return source.lstrip().startswith("%%") and not statements.TRANSPARENT_CELL_MAGIC.match(source)
 
 

@@ -58,6 +58,7 @@ def run_tests(
         endless: The keys of the statements that never ended, or that ended the process, in an earlier run.
         attempt: 0 runs the notebook as it is. See `attempts.retries` for the others.
         solutions: The source of each solution by ID, to run in the places of the answers that the last does not use.
+            The added statements that no other cell uses are then left out too.
     """
     tests = [Asked(*one) for one in asked]
     question = Script.from_json(script)
@@ -67,7 +68,11 @@ def run_tests(
     cells = merging.merged(question, merging.identified(question, own) if is_history else own)
     written = answer_files.written(cell.source for cell in cells)
     if solutions:
-        if (replaced := replacing.with_solutions(cells, question.tests, solutions)) == cells:
+        replaced = replacing.with_solutions(cells, question.tests, solutions)
+        # The retries try both with and without the statements that they leave out, so those stay.
+        *_, last_retry = attempts.retries(question.tests, replaced, tests[-1].may_guess)
+        replaced = attempts.without(replaced, replacing.unused_additions(last_retry, question.tests, solutions))
+        if replaced == cells:
             return
         cells = replaced
     cells = attempts.first(question, [*cells, Cell(tests[-1].name, Role.TEST, question.tests)])
@@ -162,6 +167,26 @@ class _Complaints(io.TextIOWrapper):
         return super().write(text)
 
 
+@contextlib.contextmanager
+def _collecting_from_new_threads(errors: list[BaseException]) -> Iterator[None]:
+    """Add to `errors` each uncaught exception, other than `SystemExit`, of a thread that starts within the block."""
+    earlier = threading.enumerate()
+    print_traceback = threading.excepthook
+
+    def collect(details: threading.ExceptHookArgs) -> None:
+        error = details.exc_value
+        if error is not None and not isinstance(error, SystemExit) and details.thread not in earlier:
+            errors.append(error)
+        print_traceback(details)
+
+    threading.excepthook = collect
+    try:
+        yield
+    finally:
+        if threading.excepthook is collect:  # A hook that the block has installed stays, as in a notebook.
+            threading.excepthook = print_traceback
+
+
 class _Run:
     """Runs the cells. It reports each statement before it runs, and each test as soon as its result is certain."""
 
@@ -213,15 +238,21 @@ class _Run:
             if number == len(self._cells) - 1:
                 return
 
+        in_threads: list[BaseException] = []
+
         def on_failure(error: BaseException) -> None:
             if test and number not in self._failed:
-                self._fail(number, test, self._explained(number, test, error))
+                first = in_threads[0] if in_threads else error  # A thread's crash often causes the later failure.
+                self._fail(number, test, self._explained(number, test, first))
             self._failed.add(number)
 
         stderr = _Complaints(open(2, "wb", closefd=False), errors="backslashreplace", write_through=True)  # noqa: SIM115
-        with contextlib.redirect_stderr(stderr) if test and test.full_score else contextlib.nullcontext():
+        watched = contextlib.redirect_stderr(stderr) if test and test.full_score else contextlib.nullcontext()
+        with watched, _collecting_from_new_threads(in_threads):
             value = self._notebook.run_test(number, self._is_retry and test is not None, on_failure)
         stderr.flush()
+        if in_threads:
+            on_failure(in_threads[0])
         if not test:
             self._tell(TESTED, name=cell.name)
         elif number not in self._failed:

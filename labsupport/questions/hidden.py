@@ -14,7 +14,7 @@ class GradedAnswer(Answer):
 
     Attributes:
         hidden_failure: The verdict that a failed hidden test would have given if it were visible.
-        is_spoiled: Whether it does better with the solutions in the places of the answers that it does not use.
+        is_spoiled: Whether it does better without the learner's other answers and added cells that it does not use.
         runs: The runs that it shares with the notebook's other answers.
     """
 

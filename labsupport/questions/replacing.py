@@ -1,6 +1,6 @@
-"""Put the instructor's solutions in the places of the answers that a question does not use.
+"""Put the instructor's solutions in the places of the answers that a question does not use, and find unused additions.
 
-If a failed answer then passes, only what the learner's other answers left behind has failed it. This parses their code,
+If a failed answer then passes, only what the learner's other cells left behind has failed it. This parses their code,
 so only a child does it.
 """
 
@@ -12,8 +12,9 @@ from collections.abc import Collection, Mapping, Sequence
 
 from labsupport import statements
 from labsupport.checks import answer_files
+from labsupport.questions.attempts import is_magic
 from labsupport.questions.merging import MARKED_MAGIC
-from labsupport.questions.names import DEFINITIONS, nodes
+from labsupport.questions.names import DEFINITIONS, Names, nodes
 from labsupport.questions.script import LEARNERS, Cell, Role
 from labsupport.slicing import Position, Program
 
@@ -55,20 +56,7 @@ def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, st
     The learner's helpers and imports in such a cell still run if they are used.
     """
     asked = {name: _asked(solution) for name, solution in solutions.items()}
-    instructors = [*solutions.values(), *(cell.source for cell in cells if cell.role not in LEARNERS)]
-    given = {
-        name
-        for source in instructors
-        for one in statements.statements(source)
-        if not one.is_import
-        for name in one.binds
-    }
-    defined = [
-        statements.analyze(node).binds for one in cells for node in nodes(one.source) if isinstance(node, DEFINITIONS)
-    ]
-    given |= statements.BUILTIN.difference(*defined)  # An assignment such as `sum = 0` is no helper.
-    given = given.difference(*asked.values())
-    work = _Work(cells, tests, given)
+    work = _Work(cells, tests, _given(cells, solutions))
     used = work.used_by([len(cells), *(index for index, cell in enumerate(cells) if cell.role is Role.OWN)])
     read = {name for one in map(work.statements.__getitem__, used) for name in one.uses_now | one.uses_later}
     undefined = read.difference(*(one.binds for one in work.statements.values()))
@@ -100,6 +88,46 @@ def with_solutions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, st
             found.append(cell._replace(source=solution))
             found += [Cell("", Role.ADDED, cell.source, sorted(own.keys() - needed))] if needed else []
     return found
+
+
+def unused_additions(cells: Sequence[Cell], tests: str, solutions: Mapping[str, str]) -> set[Position]:
+    """Return the statements of the added cells that still run, although no other cell uses them.
+
+    Definitions stay, because they spoil nothing. So do cell magics, which may write a module.
+    """
+    added = {number for number, cell in enumerate(cells) if cell.role is Role.ADDED}
+    if not added:
+        return set()
+    work = _Work(cells, tests, _given(cells, solutions))
+    used = work.used_by(set(range(len(cells) + 1)) - added)
+    # A call such as `register("ping")` may fill a table that the learner has added for the answer.
+    names = Names([cell.source for cell in cells])
+    tables = names.mutable & {name for one in used if one.cell in added for name in work.statements[one].binds}
+    fills = [one for one in names.statements if one.cell in added and names.touched(one) & tables]
+    used.update(work.positions((), work.end, also=fills))
+    return {
+        position
+        for position, node in names.nodes.items()
+        if position.cell in added and position not in used and position.statement not in cells[position.cell].left_out
+        if not isinstance(node, DEFINITIONS) and not is_magic(cells[position.cell].source)
+    }
+
+
+def _given(cells: Sequence[Cell], solutions: Mapping[str, str]) -> set[str]:
+    """Return the instructor's and the built-in names that no question asks for."""
+    instructors = [*solutions.values(), *(cell.source for cell in cells if cell.role not in LEARNERS)]
+    given = {
+        name
+        for source in instructors
+        for one in statements.statements(source)
+        if not one.is_import
+        for name in one.binds
+    }
+    defined = [
+        statements.analyze(node).binds for one in cells for node in nodes(one.source) if isinstance(node, DEFINITIONS)
+    ]
+    given |= statements.BUILTIN.difference(*defined)  # An assignment such as `sum = 0` is no helper.
+    return given.difference(*map(_asked, solutions.values()))
 
 
 def _asked(solution: str) -> set[str]:

@@ -151,7 +151,7 @@ def test_release_names_a_slow_cell_until_it_is_tagged(tmp_path, capsys):
     save(tmp_path / "solutions" / NAME, [demonstration, *lesson])
     questions.outdated(tmp_path)
     [line] = [line for line in capsys.readouterr().out.splitlines() if "import time" in line]
-    assert "for each learner" in line and line.endswith(SKIP)
+    assert "for each learner" in line and "each failed answer" in line and line.endswith(SKIP)
 
     log.unlink()
     save(tmp_path / "solutions" / NAME, [code(demonstration, SKIP), *lesson])

@@ -1,4 +1,4 @@
-"""A failure goes to the queue exactly if other answers, which the question does not use, have caused it."""
+"""A failure goes to the queue exactly if other cells, which the question does not use, have caused it."""
 
 import json
 import random
@@ -29,6 +29,15 @@ QUORUM = [
 ]
 QUORUM[1] = code(QUORUM[1], "points-1")
 HALF = "def half(n): return n // 2"
+LIMITED = SLOW.replace("100", "LIMITS[0]")
+WAITING = "def waiting(jobs): return jobs.qsize()"
+# The test gives any other thread the time to take its job.
+JOBS = [
+    "import queue, threading\njobs = queue.Queue()",
+    solution(WAITING),
+    "jobs.put(1)\nfor other in threading.enumerate()[1:]:\n    other.join()\nassert waiting(jobs) == 1",
+]
+DRAINS = "def worker(): jobs.get()\nt = threading.Thread(target=worker, daemon=True)\nt.start()"
 SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_slow([200]) == 200])"
 
 
@@ -136,6 +145,23 @@ SCORED = "sum([first_slow(samples) == 250, first_slow([100, 101]) == 101, first_
             ["rows = []\nrows.extend([1, 1])", "n = len(rows)"],
             [0, 0],
         ),
+        # An added cell has spoiled the data, even that of a first question.
+        (JOBS, [([DRAINS], WAITING, [])], ["queue"]),
+        (JOBS, [([DRAINS.replace("t = ", "").replace("\nt.start()", ".start()")], WAITING, [])], ["queue"]),
+        (JOBS, [([f"ZERO = [0]\n{DRAINS}"], f"{WAITING} + ZERO[0]", [])], ["queue"]),
+        ([JOBS[0], solution(HALF), "assert half(5) == 2", *JOBS[1:]], [([], HALF, [DRAINS]), WAITING], [1, "queue"]),
+        (JOBS, [([DRAINS], f"{WAITING} - 9", [])], [0]),
+        (JOBS, [([], WAITING, [DRAINS])], [1]),
+        (LATENCY[:1] + LATENCY[3:], [(["least = samples.pop(1)"], SLOW, [])], [1]),
+        # The answer keeps the added cells that prepare it, also indirectly.
+        (LATENCY, [SORTING, (["LIMITS = [100]"], LIMITED, [])], [1, "queue"]),
+        (LATENCY, [SORTING, (["LIMITS = []\ndef add(n): LIMITS.append(n)", "add(100)"], LIMITED, [])], [1, "queue"]),
+        (
+            LATENCY,
+            [SORTING, (["%%writefile own.py\nLIMITS = [100]"], f"from own import LIMITS\n{LIMITED}", [])],
+            [1, "queue"],
+        ),
+        (JOBS, [([DRAINS], f"{WAITING} * t.is_alive()", [])], [0]),
         # The answer itself is wrong.
         (LOCKS, [ACQUIRE.replace("owner", "who"), "def free(): return True"], [1, 0]),
         (LOCKS, [OTHER_KEY, "def free(): return True"], [0, 0]),

@@ -80,7 +80,7 @@ class Judgment:
         passes_default_seed: For a failure, whether the answer passes the check as a learner runs it.
         further: The failure that a learner sees, if it is in a later stage than `verdict`.
         hidden_failure: The failed hidden test with its values. Learners see it only with `Rules.show_hidden_tests`.
-        is_spoiled: Whether a question failed only because of what the learner's other answers left behind.
+        is_spoiled: Whether a question failed only because of what the learner's other cells left behind.
     """
 
     verdict: Verdict

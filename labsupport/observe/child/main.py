@@ -19,6 +19,7 @@ import os
 import pathlib
 import signal
 import sys
+import threading
 import traceback
 import types
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -38,6 +39,9 @@ from labsupport.observe.child.reporting import Tell, user_frames
 from labsupport.observe.child.reports import LOADING, Result
 
 BESIDE = locations.COURSE / "lessons" / "idl"  # The notebooks find their .proto and .thrift files in this folder.
+# The grader's memory limit counts each thread's whole stack, so Linux's usual 8 MB would allow only about 90 threads.
+# A learner's own check has the same size, so that deep recursion in a thread gets the same verdict there.
+THREAD_STACK_BYTES = 2 << 20
 
 
 @dataclasses.dataclass(frozen=True)
@@ -195,6 +199,7 @@ def main(report: int) -> int:
 
     Events, the result and any exception are written to the file descriptor `report`.
     """
+    threading.stack_size(THREAD_STACK_BYTES)
     tell = Tell(report)
     request, data = read_request()
     # Create a symlink to the folder of .proto and .thrift files, so that the learner's code finds them at the same

@@ -49,7 +49,6 @@ def serve_shop(given: Any, tell: Any, pair: Pair) -> None:
             tell("listens", port=self.handle.getsockname()[1])
 
     logging.disable(logging.CRITICAL)  # The check judges failures by what the clients observe.
-    threading.stack_size(2**20)  # The grader limits memory, and a pool may have a hundred threads.
     api = definition("calculator")
     processor = api.Shop.Processor(SimpleNamespace(find=lambda sku: api.Item(sku=sku)))
     given.serve(processor, Listener(HOST, 0), *pair)
