@@ -6,10 +6,12 @@ same code in any answer. A time covers the commands that lead from the submitted
 uses its sandbox, and nbgrader gets one process per core.
 
 The four notebooks of `ordinary_notebooks` follow, each with 12 and 60 learners, of whom every third has a wrong answer.
+The last one is graded again for a weak class, in which every learner has three.
 Processor time is that of the whole machine, which includes sandboxes and servers, so run nothing else meanwhile.
 
 A part runs alone as ``bench nbgrader/PART``: ``marks`` compares the marks of six submissions, ``quickstart`` adds the
-class, ``plain``, ``pandas``, ``redis`` and ``computing`` are the notebooks, and ``growth`` varies their length.
+class, ``plain``, ``pandas``, ``redis`` and ``computing`` are the notebooks, ``weak`` is the weak class, and
+``growth`` varies a notebook's length.
 """
 
 from __future__ import annotations
@@ -120,8 +122,8 @@ def _homework_rows(name: str, sizes: Sequence[int]) -> Iterator[dict]:
             deserved = {}
             for number in range(size):
                 learner = f"learner{number:03}"
-                wrong = None if number % 3 else number % homework.questions
-                deserved[learner] = homework.questions - (wrong is not None)
+                wrong = homework.mistakes(number)
+                deserved[learner] = homework.questions - len(wrong)
                 for released, submitted in (
                     (folder / "ours/lessons", folder / "submitted" / learner),
                     (folder / "theirs/release" / ASSIGNMENT, folder / "theirs/submitted" / learner / ASSIGNMENT),
@@ -159,7 +161,7 @@ def _growth_rows() -> Iterator[dict]:
             _labsupport("release", "--extra", folder / "ours")
             for learner in _class_of(range(QUICK_LEARNERS)):
                 submitted = folder / "submitted" / learner
-                ordinary_notebooks.save_answered(homework, folder / "ours/lessons", submitted, learner, wrong=None)
+                ordinary_notebooks.save_answered(homework, folder / "ours/lessons", submitted, learner, wrong=())
             graded = _measured(functools.partial(_our_marks, folder, 0, Path(sys.executable)))
         times.append(graded.elapsed_s)
         is_linear = times[-1] / times[0] <= questions / GROWTH_QUESTIONS[0]

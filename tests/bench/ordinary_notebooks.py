@@ -6,6 +6,7 @@ import hashlib
 import os
 import subprocess
 import sys
+from collections.abc import Collection
 from pathlib import Path
 from typing import NamedTuple
 
@@ -33,11 +34,21 @@ while time.process_time() < until:
 
 
 class Homework(NamedTuple):
-    """A notebook's first cell, its number of questions, and how many times as fast as nbgrader `grade` must be."""
+    """A notebook's first cell, its number of questions, and how many times as fast as nbgrader `grade` must be.
+
+    In a weak class, every learner has three wrong answers. Otherwise every third learner has one.
+    """
 
     given: str
     questions: int
     speedup: float
+    is_weak: bool = False
+
+    def mistakes(self, learner: int) -> set[int]:
+        """Return the numbers of the questions that the learner with this number gets wrong."""
+        if self.is_weak:
+            return {(learner + offset) % self.questions for offset in (0, 3, 6)}
+        return set() if learner % 3 else {learner % self.questions}
 
     def body(self, value: str) -> str:
         """Return the statement with which an answer delivers a value."""
@@ -56,6 +67,8 @@ HOMEWORK = {
     "pandas": Homework("import pandas", 10, speedup=2),
     "redis": Homework(REDIS, 10, speedup=2),
     "computing": Homework(COMPUTES, 10, speedup=1),
+    # Each wrong answer runs the slow cell again, so this goal only guards against a further run.
+    "weak": Homework(COMPUTES, 10, speedup=0.35, is_weak=True),
 }
 
 
@@ -76,12 +89,12 @@ def save_solved(homework: Homework, folder: Path) -> None:
     nbformat.write(nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel}), folder / NAME)
 
 
-def save_answered(homework: Homework, released: Path, folder: Path, learner: str, wrong: int | None) -> None:
-    """Write a learner's notebook. Each parameter is named after the learner, and the answer `wrong` is off by one."""
+def save_answered(homework: Homework, released: Path, folder: Path, learner: str, wrong: Collection[int]) -> None:
+    """Write a learner's notebook. Each parameter is named after the learner, and each `wrong` answer is off by one."""
     notebook = nbformat.read(released / NAME, 4)
     answers = [cell for cell in notebook.cells if cell.source.startswith("def plus_")]
     for n, cell in enumerate(answers):
-        cell.source = f"def plus_{n}({learner}):\n    {homework.body(f'{learner} + {n + (n == wrong)}')}"
+        cell.source = f"def plus_{n}({learner}):\n    {homework.body(f'{learner} + {n + (n in wrong)}')}"
     folder.mkdir(parents=True)
     nbformat.write(notebook, folder / NAME)
 
