@@ -1,7 +1,8 @@
 """Record a lesson's cells before and after it gains an exercise, so that the grader recognizes the earlier notebooks.
 
 `versions` knows only the course's own releases. This record also covers the notebooks given out between them, and an
-instructor's own lessons. It lies beside the lesson's lesson.py.
+instructor's own lessons. It lies beside the lesson's lesson.py. For a lesson with a written question, it also has every
+wording of each cell, so that the grader does not take the instructor's correction for a learner's edit.
 """
 
 from __future__ import annotations
@@ -14,9 +15,10 @@ from labsupport import lessons as course
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue, omissions
-from labsupport.publish import versions
+from labsupport.publish import conversion, navigation, term, versions
 
 FILE_NAME = "editions.json"
+WORDINGS = "wordings"  # The versions under this key have each cell's `wording` as its digest.
 
 
 def editions_of(notebook: str) -> list[versions.Cells]:
@@ -47,6 +49,46 @@ def record(changes: Mapping[Path, str | None]) -> list[Path]:
             written.append(_path(lesson.notebook))
             write_atomically(written[-1], versions.dumps(known))
     return written
+
+
+def wording(source: str, is_markdown: bool) -> str:
+    """Return a digest of a cell's text without what an editor or an edition may change: its spacing and its directions.
+
+    The result is empty if no text remains.
+    """
+    text = navigation.in_any_edition(term.OPTIONAL_DEPTH.sub("", source)) if is_markdown else source
+    words = " ".join(text.split())
+    return words and versions.digest(words.encode("utf-8", "replace"))
+
+
+def wordings_of(notebook: str) -> set[tuple[str, str]]:
+    """Return the ID and the `wording` of each cell in each released version of the notebook with this name."""
+    return {pair for cells in _stored(notebook).get(WORDINGS, {}).values() for pair in cells.items()}
+
+
+def record_wordings(changes: Mapping[Path, str | None], generated: Mapping[str, str]) -> None:
+    """Record the wordings of each notebook with a written question that is about to be written.
+
+    Args:
+        generated: The previous text of each notebook, by its name. The file itself may have a rehearsal's answers.
+    """
+    for lesson in catalogue.lessons():
+        name = f"{lesson.notebook}.ipynb"
+        text = changes.get(catalogue.notebook_folder(lesson) / name)
+        if not text or not any(conversion.WRITTEN_ANSWER in conversion.tags_of(one) for one in _cells(text)):
+            continue
+        known = _stored(lesson.notebook)
+        for version in filter(None, [generated.get(name), text]):
+            known.setdefault(WORDINGS, {})[versions.digest(version.encode())] = _wordings_in(version)
+        write_atomically(_path(lesson.notebook), versions.dumps(known))
+
+
+def _wordings_in(text: str) -> versions.Cells:
+    return {one["id"]: wording(versions.source_of(one), one["cell_type"] == "markdown") for one in _cells(text)}
+
+
+def _cells(text: str) -> list[conversion.Cell]:
+    return json.loads(text)["cells"]
 
 
 def _has_new_check(text: str, earlier: list[versions.Cells]) -> bool:

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator, Sequence
 from labsupport import statements
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_CELL_LENGTH, Cell
-from labsupport.publish import navigation, term
-from labsupport.publish.conversion import HANDED_OUT, WRITTEN_ANSWER
+from labsupport.publish import additions, navigation
+from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
 
 ADDED_BY_EDITION = (HANDED_OUT, navigation.NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start so.
 
@@ -49,7 +49,8 @@ def added_or_edited(
     """
     given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
     # A cell is recognized by its text, because some editors replace the cells' IDs.
-    unchanged = {_words(cell) for cell in given.values()}
+    unchanged = {_wording(cell) for cell in given.values()}
+    unchanged.update(wording for _, wording in additions.wordings_of(pristine.lesson.notebook))
     times = collections.Counter(cell.id for cell in submitted)
     for cell in submitted:
         original = given.get(cell.id)
@@ -59,13 +60,24 @@ def added_or_edited(
             continue
         if not original and cell.id.startswith(ADDED_BY_EDITION):
             continue
-        if (words := _words(cell)) and words not in unchanged:
+        if (wording := _wording(cell)) and wording not in unchanged:
             yield cell, original.source if original else None
 
 
-def _words(cell: Cell) -> str:
-    """Return a cell's text without what an editor or an edition may change: its spacing and its directions."""
-    text = cell.source
-    if cell.kind == "markdown" and len(text) <= MAX_CELL_LENGTH:
-        text = navigation.in_any_edition(term.OPTIONAL_DEPTH.sub("", text))
-    return " ".join(text.split())
+def as_released(pristine: Pristine, submitted: Sequence[Cell]) -> set[Cell]:
+    """Return the text cells that the learner has left in an earlier released wording. They hold no answer.
+
+    A question's cell counts only with its placeholder, because the earlier wording may have asked nothing.
+    """
+    questions = {cell.id for cell in pristine.prose if WRITTEN_ANSWER in cell.tags}
+    earlier = additions.wordings_of(pristine.lesson.notebook) - {(one.id, _wording(one)) for one in pristine.prose}
+    return {
+        cell
+        for cell in submitted
+        if earlier and (cell.id, _wording(cell)) in earlier
+        if cell.id not in questions or TEXT_STUB in cell.source or CODE_STUB in cell.source
+    }
+
+
+def _wording(cell: Cell) -> str:
+    return additions.wording(cell.source, is_markdown=cell.kind == "markdown" and len(cell.source) <= MAX_CELL_LENGTH)

@@ -7,7 +7,7 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.grading.assembly.added_cells import ADDED_BY_EDITION, added_or_edited
+from labsupport.grading.assembly.added_cells import ADDED_BY_EDITION, added_or_edited, as_released
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell, Document
 from labsupport.grading.assembly.written_cells import AddedCell, Shrinker, WrittenCell, written_cells
@@ -64,7 +64,8 @@ def read_written(
     Args:
         code: The sources of the cells that answer the exercises with tests.
     """
-    parts = _parts(pristine.prose, prose_cells(pristine, document))
+    submitted = prose_cells(pristine, document)
+    parts = _parts(pristine.prose, submitted, as_released(pristine, submitted))
     if not parts:
         return (), ()
     # Cells can be equal, so they are told apart by their identity.
@@ -130,10 +131,11 @@ def written_answers(given: Sequence[Cell], submitted: Sequence[Cell]) -> tuple[W
     return tuple(_answer(given, index, own) for index, own in _parts(given, submitted).items())
 
 
-def _parts(given: Sequence[Cell], submitted: Sequence[Cell]) -> dict[int, list[_Part]]:
+def _parts(given: Sequence[Cell], submitted: Sequence[Cell], unedited: Collection[Cell] = ()) -> dict[int, list[_Part]]:
     """Return the cells of each answer, by the index of its question in `given`.
 
     An answer is the text in the question's cell, and in any cells that the learner added below it or in its place.
+    The `unedited` cells, which have an earlier wording, add nothing to it.
     """
     parts: dict[int, list[_Part]] = {index: [] for index, cell in enumerate(given) if WRITTEN_ANSWER in cell.tags}
     if not parts:
@@ -152,7 +154,8 @@ def _parts(given: Sequence[Cell], submitted: Sequence[Cell]) -> dict[int, list[_
         elif position + 1 in parts and position + 1 not in present:
             position += 1
         if position in parts:
-            own = "" if cell.source == given[position].source else cell.source.removeprefix(_prompt(given[position]))
+            is_unedited = cell.source == given[position].source or cell in unedited
+            own = "" if is_unedited else cell.source.removeprefix(_prompt(given[position]))
             parts[position].append(_Part(cell, dataclasses.replace(cell, source=own.replace(TEXT_STUB, "").strip())))
     return parts
 
