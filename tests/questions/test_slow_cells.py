@@ -62,6 +62,17 @@ def test_a_notebook_runs_once_for_all_its_questions(tmp_path, forks, tests, answ
     assert (quiz.grade(cells), counts(log)) == (marks, {"given": runs})
 
 
+@pytest.mark.parametrize(
+    ("added", "runs"),
+    [("def unused(): pass", 1), ("print(data)", 2), ("print(1)", 2), ("def take(): data.pop()\ntake()", 2)],
+)
+def test_a_failed_first_question_has_a_trial_only_for_code_that_no_retry_leaves_out(tmp_path, forks, added, runs):
+    log = tmp_path / "runs"
+    quiz = Quiz(tmp_path, [logging(log, "given"), "data = [1]", solution("q = 1"), "assert [q] == data"], forks)
+    log.unlink()
+    assert (quiz.results(quiz.filled(([added], "q = 2", []))), counts(log)) == ([0], {"given": runs})
+
+
 def test_pytest_runs_a_notebook_once(tmp_path):
     log = tmp_path / "runs"
     pairs = [(solution(f"q{n} = 1"), f"assert q{n} == 1") for n in range(3)]
