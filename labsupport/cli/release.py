@@ -7,10 +7,11 @@ import dataclasses
 import datetime
 import functools
 import sys
+from pathlib import Path
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import conflicts, edits, handout, questions, release, selection
+from labsupport.publish import conflicts, edits, handout, questions, release, selection, term
 from labsupport.publish.question_files import Names
 from labsupport.publish.shelf import Shelf
 from labsupport.publish.term import Term
@@ -20,6 +21,8 @@ NEEDS_AN_EDITION = "--include adds files to a learners' edition."
 
 def main(arguments: argparse.Namespace) -> int:
     """Run the ``release`` command."""
+    if arguments.term and arguments.for_learners and not arguments.extra:
+        arguments.extra = term.extra_folder(arguments.term)
     if arguments.solutions and not arguments.for_learners:
         raise LearnerError("--solutions adds solutions to a learners' edition.", do="add --for-learners DIR")
     if arguments.include and not (arguments.for_learners or arguments.extra):
@@ -29,6 +32,8 @@ def main(arguments: argparse.Namespace) -> int:
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
+        if arguments.for_learners and not arguments.check:
+            release.follow_course()
         choice = release.included(arguments, root)
         listed = selection.listed(Shelf(release.ROOT, root))
         if not arguments.for_learners and choice.named - listed:  # It can still confirm a listed file's change.
@@ -51,8 +56,26 @@ def main(arguments: argparse.Namespace) -> int:
     return status
 
 
+def _with_deadlines(plan: Term, term_file: Path) -> Term:
+    """Return `plan` with each assignment's `due`, as the grader reads it."""
+    from labsupport.grading.policy.file import PolicyFile  # Only a term needs the grader's package.
+
+    policy = PolicyFile(term_file.parent, term_file.name)
+    assignments = []
+    for one in plan.assignments:
+        try:
+            due = policy.due(one.name)
+        except LearnerError as error:
+            due = None
+            print(f"warning: learners will not see when {one.name} is due. {error.what}")
+        assignments.append(dataclasses.replace(one, due=f"{due:%Y-%m-%d %H:%M %Z}" if due else ""))
+    return dataclasses.replace(plan, assignments=tuple(assignments))
+
+
 def _with_solutions(arguments: argparse.Namespace, plan: Term) -> Term:
-    """Return `plan` with the solutions that the arguments name, and those that the edition keeps."""
+    """Return `plan` with its deadlines, the solutions that the arguments name, and those that the edition keeps."""
+    if arguments.term:
+        plan = _with_deadlines(plan, arguments.term)
     words = [word for word in arguments.solutions if word != handout.NONE]
     if words and plan.assignments and not arguments.term:
         raise LearnerError(
@@ -67,7 +90,7 @@ def _with_solutions(arguments: argparse.Namespace, plan: Term) -> Term:
 
         now = datetime.datetime.now(datetime.timezone.utc)
         # The next class must not inherit the solutions with the edition's folder.
-        kept = kept - open_work.require_closed(arguments.term, named, arguments.despite_late_work, now)
+        kept = kept - open_work.require_closed(arguments.term, named, arguments.despite_late_work, now, earlier)
     if withdrawn := earlier - kept - named:
         reason = "" if handout.NONE in arguments.solutions else ", because that work is not due yet"
         print(f"withdrawing the solutions to {handout.described(withdrawn, plan)}{reason}")

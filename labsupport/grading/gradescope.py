@@ -50,6 +50,12 @@ def export(arguments: argparse.Namespace) -> int:
             ),
             do="grade with `python3 -m labsupport grade`, or export to Gradescope, which runs this course's grader",
         )
+    if arguments.lesson in catalogue.INSTRUCTORS_NUMBERS - {one.number for one in catalogue.lessons()}:
+        raise LearnerError(
+            f"There is no autograder for lesson {arguments.lesson}.",
+            cause="Gradescope covers only the course's lessons, and not the notebooks in a folder of your own",
+            do="download the submissions, and grade them with `python3 -m labsupport grade --extra FOLDER`",
+        )
     lesson, folder = _assignment(arguments.lesson), arguments.out
     seed = secrets.randbelow(10**6) if arguments.seed is None else arguments.seed
     solved = [f"solutions/{one.notebook}.ipynb" for one in catalogue.named(lesson.number)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
@@ -24,13 +24,20 @@ OVERRIDE = "add --despite-late-work to hand out the solutions anyway"
 Extension = datetime.datetime | datetime.timedelta | None
 
 
-def require_closed(term_file: Path, named: frozenset[str], despite_late_work: bool, now: datetime.datetime) -> set[str]:
+def require_closed(
+    term_file: Path,
+    named: frozenset[str],
+    despite_late_work: bool,
+    now: datetime.datetime,
+    earlier: Collection[str] = (),
+) -> set[str]:
     """Return the IDs of the term's exercises that are not due yet.
 
     That includes an assignment without a `due`, because a new term's file starts without dates.
 
     Raises:
-        LearnerError: One of the `named` exercises is not due yet, or its late work still counts.
+        LearnerError: One of the `named` exercises is not due yet, or its late work still counts. Without a `cutoff`,
+            only the instructor knows that, so they must say so unless the solutions are among the `earlier` ones.
     """
     policy = PolicyFile(term_file.parent, term_file.name).policy({one.number: one for one in catalogue.assignable()})
     chosen = [one for one in policy.assignments if one.ids & named]
@@ -59,8 +66,13 @@ def require_closed(term_file: Path, named: frozenset[str], despite_late_work: bo
                 cause=f"{printable(whose)} has an extension" if whose else f"the `cutoff` in {term_file} allows it",
                 do=f"run the command after that time, or {OVERRIDE}",
             )
-        if endless := [one.name for one in chosen if one.rules.cutoff is None]:
-            print(f"share the edition once you accept no more late work for {', '.join(endless)}")
+        new = named.difference(earlier)
+        if endless := [one.name for one in chosen if one.rules.cutoff is None and one.ids & new]:
+            raise LearnerError(
+                f"Late work for {', '.join(endless)} may still earn points, so the edition was not written.",
+                cause=f"{term_file} sets no `cutoff`, and this command cannot see the dates in your LMS",
+                do="once you accept no more late work, add --despite-late-work",
+            )
     return {exercise for one in coming for exercise in one.ids}
 
 

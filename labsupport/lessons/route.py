@@ -23,10 +23,19 @@ OPENING_LESSON = "00"
 
 @dataclasses.dataclass(frozen=True)
 class Assignment:
-    """An assignment of a term. Each item of its `work` is a lesson's number, "tour" or an exercise's ID."""
+    """An assignment of a term. Each item of its `work` is a lesson's number, "tour" or an exercise's ID.
+
+    `due` is the whole class's deadline as learners read it, or "" if it has none.
+    """
 
     name: str
     work: tuple[str, ...]
+    due: str = ""
+
+    @property
+    def label(self) -> str:
+        """The assignment's name, with its deadline."""
+        return f"{self.name} (due {self.due})" if self.due else self.name
 
     def exercises_in(self, lesson: Lesson) -> list[str]:
         """Return the IDs of the exercises that this assignment takes from a lesson, in the notebook's order."""
@@ -102,7 +111,9 @@ def read(course: Path) -> tuple[Assignment, ...] | None:
         return None
     try:
         assignments = json.loads(path.read_bytes())["assignments"]
-        return tuple(Assignment(str(one["name"]), tuple(map(str, one["work"]))) for one in assignments)
+        return tuple(
+            Assignment(str(one["name"]), tuple(map(str, one["work"])), str(one.get("due", ""))) for one in assignments
+        )
     except (ValueError, TypeError, KeyError):
         raise LearnerError(
             f"{path} is damaged.",

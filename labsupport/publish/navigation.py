@@ -192,7 +192,9 @@ def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str
             steps.insert(row, (assignment.name, link))
             introductions = ASSIGNED_TOUR
     if term:
-        rows = ["| Assignment | Lesson |", "|---|---|", *(f"| {name} | {link} |" for name, link in steps)]
+        labels = {one.name: one.label for one in term}
+        rows = ["| Assignment | Lesson |", "|---|---|"]
+        rows += [f"| {labels.get(name, name)} | {link} |" for name, link in steps]
     else:
         rows = [f"- {link}" for _, link in steps]
     section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, introductions=introductions)

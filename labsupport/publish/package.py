@@ -7,8 +7,9 @@ from pathlib import Path
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import omissions
-from labsupport.publish import edition, pages, selection, shipped, structure, versions
+from labsupport.publish import edition, pages, selection, shipped, structure, term, versions
 from labsupport.publish.conversion import UNEDITED
+from labsupport.publish.references import OWN_CHECKS
 
 PACKED = ("labsupport/", "lessons/", "docs/", "README.md")
 
@@ -40,6 +41,9 @@ def _of_clone(root: Path) -> dict[str, bytes]:
     files = chosen.final()
     for line in selection.report(chosen.shelf, files):
         print(line, file=sys.stderr)
+    has_edition = any(root.glob(f"*/{OWN_CHECKS}"))
+    if has_edition or any(map(term.extra_folder, root.glob("*/term.toml"))):
+        print("left out the notebooks of --extra; for those, build in the folder of your edition", file=sys.stderr)
     return files | _record(structure.omissions_of(root / "solutions"))
 
 

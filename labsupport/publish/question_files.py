@@ -1,7 +1,8 @@
 """Decide which files beside a solved notebook go to the learners, and which only to the hidden tests.
 
 A file leaves solutions/ only if the learners' notebook has its full name and the code does not write it. Its copy in
-lessons/ lasts only as long as that holds, and never replaces a file that the instructor has put there.
+lessons/ lasts only as long as that holds, and never replaces a file that the instructor has put there. A pattern or a
+folder's name brings learners only the files in lessons/ that the instructor has named.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion, pages, references, selection, versions
 from labsupport.questions import beside, question, reading
+from labsupport.questions.patterns import Patterns
 from labsupport.questions.question import Question
 
 PROJECT_FILE = re.compile(r"""project_file *= *["']([^"']+)""")
@@ -95,28 +97,52 @@ def find(
     code = [cell for cell in cells if cell["cell_type"] == "code"]
     text = "\n".join(map(conversion.learners_source, cells))
     answers = "\n".join(cell["source"] for cell in code if "exercise" in conversion.tags_of(cell))
-    graded = "\n".join(link.script.tests for link in solved.graded.values())
-    visible = "\n".join(map(conversion.learners_source, code))
+    visible = _visible(cells)
     private = beside.listed(root / "solutions")
     files = {**private, **own}
 
-    # A computed name or a package brings the files in lessons/ that fit, but none that only withheld code spells out.
-    in_full = beside.named(visible, files).keys() | {name for name in own if beside.spells(visible, name)}
-    withheld = beside.named(f"{answers}\n{graded}", files).keys() - in_full
-    given = beside.named(visible, {name: files[name] for name in files.keys() - withheld}, guessed=own)
-    # Learners need a file that the solution uses if their notebook mentions it, or if the answer computes its name.
-    for name, path in beside.named(answers, files, guessed=own).items():
-        is_data = path.suffix != ".py"
-        is_computed = is_data and name in own and name not in withheld
+    given = beside.named(visible, files, scripts=own, fitting=named)
+    # Learners need a file that the solution uses if their notebook mentions it, or if the instructor has named it.
+    for name, path in beside.named(f"{visible}\n{answers}", files, scripts=own, fitting=named).items():
         is_mentioned = re.search(rf"(?<![\w/-]){re.escape(name)}(?!\w)", text)
-        if name in named or (is_mentioned and (is_data or name in own)) or is_computed:
+        if name in named or (is_mentioned and (path.suffix != ".py" or name in own)):
             given[name] = path
 
-    hidden = {}
-    if any(one.has_hidden for one in solved.public.questions):
-        reached = beside.named(f"{visible}\n{graded}", {**own, **private, **given}, guessed=files)
-        hidden = {name: path for name, path in reached.items() if name not in given}
+    has_hidden = any(one.has_hidden for one in solved.public.questions)
+    hidden = _hidden(solved, visible, given, own, private) if has_hidden else {}
     return Files(given, hidden, _linked(references.Text("notebook", prose=text), files))
+
+
+def _visible(cells: Sequence[conversion.Cell]) -> str:
+    return "\n".join(conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "code")
+
+
+def _hidden(
+    solved: reading.Solved,
+    visible: str,
+    given: Mapping[str, Path],
+    own: Mapping[str, Path],
+    private: Mapping[str, Path],
+) -> dict[str, Path]:
+    """Return the files that only the run with the hidden tests gets."""
+    files = {**own, **private, **given}
+    graded = "\n".join(link.script.tests for link in solved.graded.values())
+    shown = "\n".join(link.script.tests for link in solved.visible.values()).splitlines()
+    secret = Patterns("\n".join(line for line in graded.splitlines() if line not in shown))
+    public = Patterns(beside.with_modules(visible, given))
+    # A folder that the learners' code lists must look the same in both runs, unless the instructor has prepared more.
+    prepared = {name for name in files if secret.reach(name) or (name in private and public.match(name))}
+    fitting = {name for name in files if name in prepared or not public.reach(name)}
+    reached = beside.named(f"{visible}\n{graded}", files, scripts=files, fitting=fitting)
+    return {name: path for name, path in reached.items() if name not in given}
+
+
+def lacking(cells: Sequence[conversion.Cell], found: Files, present: Collection[str]) -> set[str]:
+    """Return those of the `present` files that the learners' code may read, and that learners do not get."""
+    code = beside.with_modules(_visible(cells), found.given)
+    patterns = Patterns(code)
+    others = set(present) - found.given.keys() - found.linked.keys()
+    return {name for name in others if beside.spells(code, name) or (patterns.reach(name) and name not in found.hidden)}
 
 
 def _linked(text: references.Text, files: Mapping[str, Path]) -> dict[str, Path]:

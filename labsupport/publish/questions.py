@@ -6,6 +6,7 @@ import collections
 import contextlib
 import re
 import shutil
+import sys
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -16,7 +17,7 @@ from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue
 from labsupport.observe.child.fork_server import ForkServer
-from labsupport.publish import conventions, conversion, question_files, references, selection, versions
+from labsupport.publish import conventions, conversion, question_files, selection, versions
 from labsupport.publish.question_files import Files, Names
 from labsupport.publish.solution_runs import SolutionRuns
 from labsupport.questions import beside, question, reading
@@ -24,9 +25,10 @@ from labsupport.questions.question import Question
 from labsupport.questions.script import SKIP_TAG, Role, Work
 
 NAME = re.compile(r"[5-9]\d_[\w-]+")
-LOCAL_IMAGE = re.compile(r"!\[[^\]]*\]\((?:[\w./%-]+|<[\w./% -]+>)\)")
+NO_MODULE = re.compile(r"No module named '(\w+)")
 SLOW_CELL_S = 1.0  # A cell is named if it takes this long.
 NOTHING = Names()
+LIST_IT = f"save it in lessons/, and name it in {selection.LIST}"
 RENAME = "name it like 50_quorums.ipynb, with a number from 50 to 99 that no other notebook has"
 
 
@@ -82,7 +84,8 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
             starters=starters,
         )
         lines = [*_listing(public.questions, earlier.questions), *solved.notes, *runs.notes(), *trial.slow_cells(runs)]
-        lines += _missing_images(cells, root, given)
+        present = (own.keys() | private.keys()) - outputs - written_by_any
+        lacking = question_files.lacking(cells, used, present) if solved.public.questions else set()
         for words, names in {
             "learners get": given,
             "only the hidden tests get": used.hidden,
@@ -90,6 +93,9 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
         }.items():
             if names:
                 lines.append(f"{words}: {', '.join(sorted(names))}")
+        if lacking:
+            lines.append(f"learners lack these files, which their code may read: {', '.join(sorted(lacking))}")
+            lines.append(f"if they should get such a file, {LIST_IT}")
         if lines:
             print(f"solutions/{path.name}", *lines, sep="\n  ")
         is_new = not (folder / "lesson.py").exists()
@@ -98,12 +104,22 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
         if is_new or solved.public.questions or earlier.title:
             files[folder / question.FILE_NAME] = public.text().encode()
     if problems:
-        raise LearnerError(
-            "\n".join(["Nothing was released.", *problems]),
-            do="correct the solution or the tests. If they lack a file, name it in full in a given cell, or "
-            f"move it to lessons/ and name it in {selection.LIST}",
-        )
+        raise LearnerError("\n".join(["Nothing was released.", *problems]), do=_advice(problems, {*own, *private}))
     return {path: text for path, text in files.items() if not path.exists() or path.read_bytes() != text}
+
+
+def _advice(problems: Sequence[str], files: Collection[str]) -> str:
+    """Say what to do about failed solutions. The instructor's folder has these `files`."""
+    modules = {name.partition("/")[0].removesuffix(".py") for name in files}
+    if packages := sorted(set(NO_MODULE.findall("\n".join(problems))) - modules):
+        return (
+            f"install the package that provides {', '.join(packages)}, with `{sys.executable} -m pip install NAME`. "
+            "Learners and each grading machine need it too, so say that in your notebook"
+        )
+    return (
+        "correct the solution or the tests. If they lack a file, name it in full in a given cell. For a pattern or a "
+        f"folder's name to bring it, {LIST_IT}"
+    )
 
 
 @contextlib.contextmanager
@@ -184,13 +200,6 @@ def _listing(questions: Sequence[Question], earlier: Sequence[Question]) -> Iter
     for old in earlier:
         if old.id not in {one.id for one in questions}:
             yield f"{old.id} {old.title} was deleted, so it no longer counts, even in work that is already graded"
-
-
-def _missing_images(cells: Sequence[conversion.Cell], root: Path, given: Collection[str]) -> Iterator[str]:
-    texts = (conversion.learners_source(cell) for cell in cells if cell["cell_type"] == "markdown")
-    for name in references.linked("\n".join(LOCAL_IMAGE.findall("\n".join(texts)))):
-        if name not in given and not any((course / "lessons" / name).exists() for course in (root, locations.COURSE)):
-            yield f"learners will not see the image {name} until you save it as lessons/{name}"
 
 
 class _Trial:

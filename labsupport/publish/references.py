@@ -18,6 +18,7 @@ from labsupport.checks import answer_files
 from labsupport.lessons import catalogue
 from labsupport.publish import conversion, pages, shipped, versions
 from labsupport.questions import beside
+from labsupport.questions.patterns import Patterns
 
 # This finds a link's target in angle brackets, or up to its title or its closing parenthesis.
 INLINE_LINK = r"""\]\(\s*(?:<([^<>\n]+)>|((?:[^()\n]|\([^()\n]*\))+?)(?=\s*\)|\s+["'=]))"""
@@ -114,10 +115,14 @@ class Text:
         matching.update(
             name for name in candidates if name.startswith("lessons/") and posixpath.basename(name) in words
         )
-        for start, end in beside.PATTERN.findall(self._statements):
-            starts = tuple(posixpath.join(folder, start) for folder in self._folders)
-            matching.update(name for name in candidates if name.startswith(starts) and name.endswith(end))
-        return matching
+        return matching | self.reaches(candidates)
+
+    def reaches(self, candidates: Collection[str]) -> set[str]:
+        """Return those of `candidates` for which an instructor's code has a pattern, or whose folder it names."""
+        if not self.code or is_courses_code(self.name):
+            return set()
+        patterns = Patterns(self._statements)
+        return {name for name in candidates if any(map(patterns.reach, self._spellings(name)))}
 
     def outputs(self) -> set[str]:
         """Return the files that the code writes."""

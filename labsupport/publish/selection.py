@@ -68,9 +68,10 @@ class Selection:
             self.files |= self._files_of(lesson)
         for name in withheld:
             self.files.pop(name, None)
-        self.files |= {name: self.shelf.read(name) for name in sorted(self.named)}
+        early = self._awaiting_notebooks(withheld) - set(included)
+        self.files |= {name: self.shelf.read(name) for name in sorted(self.named - early)}
         self._added = self.shelf.paths.keys() - self.files.keys()
-        self._rehearsed = _outputs_of_rehearsal(self.shelf) if self._added else set()
+        self._rehearsed = outputs_of_rehearsal(self.shelf) if self._added else set()
         self.files |= self._reached(self.files, self._added, self.shelf.read)
 
     def final(self, files: Mapping[str, bytes] | None = None) -> dict[str, bytes]:
@@ -85,6 +86,25 @@ class Selection:
         for name in sorted((kept.keys() & self.shelf.paths.keys()) - self.named):
             require_unmarked(self.shelf.paths[name][-1], kept[name])
         return kept
+
+    def _awaiting_notebooks(self, withheld: Collection[str]) -> set[str]:
+        """Return the named files that the code of an instructor's `withheld` notebook reads, and nothing else needs."""
+        named = self.named - self.files.keys()
+        used = set()
+        for lesson in filter(_is_extra, catalogue.lessons()) if named else ():
+            solved = catalogue.solved_notebook(lesson)
+            if file_of(lesson) not in withheld:
+                continue
+            if questions := record_of(lesson).questions:
+                used |= named & {f"lessons/{name}" for name in questions[0].files}
+            elif solved.is_file():
+                used |= Text.of_solved(file_of(lesson), solved.read_bytes()).reaches(named)
+        has_questions = {file_of(one) for one in self._lessons if record_of(one).questions}
+        for text in _texts(self.files, used) if used else ():
+            used -= text.links()
+            if text.name not in has_questions:
+                used -= text.uses(used) | text.reaches(used)
+        return used
 
     def _files_of(self, lesson: Lesson) -> dict[str, bytes]:
         """Return what an instructor has added of a lesson: its notebook, its definition and its questions' files."""
@@ -105,7 +125,7 @@ class Selection:
         if not candidates:
             return {}
         # `release` has already chosen the files that the code of a notebook with questions gets.
-        has_questions = {file_of(one) for one in self._lessons if _record_of(one).questions}
+        has_questions = {file_of(one) for one in self._lessons if record_of(one).questions}
         waiting = _texts(files, candidates)
         remaining = set(candidates) - self._rehearsed - _outputs(waiting)
         for lesson in self._lessons:  # A lesson may compute the names of its checks.
@@ -151,7 +171,7 @@ def listed(shelf: Shelf) -> set[str]:
                 raise LearnerError(
                     f"{path} names {line!r}, which is not one of your files, so nothing was handed out.",
                     cause="the file has moved, or this is a folder, a pattern, a link, a hidden file or a lesson",
-                    do="name one file on each line, as in lessons/data/trace.csv",
+                    do="save each file in lessons/, and name one on each line, as in lessons/data/trace.csv",
                 )
     return names
 
@@ -174,13 +194,16 @@ def report(shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in 
     for names in by_folder(given - shipped.listed()):
         yield f"included your {names}"
     waiting = {name for one in catalogue.lessons() if file_of(one) not in files for name in _handed(one)}
-    left = shelf.paths.keys() - files.keys() - waiting
+    early = listed(shelf) - files.keys()
+    for names in by_folder(early):
+        yield f"kept back {names} until you hand out the notebook whose code reads them"
+    left = shelf.paths.keys() - files.keys() - waiting - early
     if not left and not shelf.links:
         return
     # Learners may well need these, so each is named.
     texts = _texts(files, left)
     mentioned = set().union(*(text.links() & left | text.uses(left) for text in texts))
-    outputs = mentioned & (_outputs(texts) | _outputs_of_rehearsal(shelf))
+    outputs = mentioned & (_outputs(texts) | outputs_of_rehearsal(shelf))
     matches = set().union(*(text.matches(left) for text in texts)) - outputs
     for names in by_folder(outputs):
         yield f"left out {names}, which the lessons' code or the learner writes"
@@ -244,13 +267,14 @@ def checks_of(lesson: Lesson) -> str:
     return f"{OWN_CHECKS if _is_extra(lesson) else LESSONS_PACKAGE}l{lesson.notebook}"
 
 
-def _record_of(lesson: Lesson) -> question.Released:
+def record_of(lesson: Lesson) -> question.Released:
+    """Return what ``release`` has stored about a lesson's questions."""
     return question.released(catalogue.notebook_folder(lesson).parent / checks_of(lesson))
 
 
 def _handed(lesson: Lesson) -> list[str]:
     """Return the files that ``release`` has chosen for a lesson's questions."""
-    return [f"lessons/{name}" for name in _record_of(lesson).handed]
+    return [f"lessons/{name}" for name in record_of(lesson).handed]
 
 
 def _texts(files: Mapping[str, bytes], candidates: Collection[str]) -> list[Text]:
@@ -264,7 +288,7 @@ def _outputs(texts: Iterable[Text]) -> set[str]:
     return set().union(*(text.outputs() for text in texts))
 
 
-def _outputs_of_rehearsal(shelf: Shelf) -> set[str]:
+def outputs_of_rehearsal(shelf: Shelf) -> set[str]:
     """Return the files that an instructor has after solving the lessons, and that may hold the answers."""
     outputs = set(filter(COMPILED.search, shelf.paths))
     for lesson in catalogue.lessons():

@@ -64,6 +64,17 @@ def read(path: Path) -> tuple[list[Lesson], Term]:
     return lessons, Term(tuple(assignments), unassigned)
 
 
+def extra_folder(path: Path) -> Path | None:
+    """Return the folder of an instructor's own lessons that a term file names. `read` reports a damaged file."""
+    import tomlkit.exceptions  # The grading processes load this module without needing it.
+
+    try:
+        extra = tomlkit.parse(path.read_text("utf-8-sig")).unwrap().get("extra")
+    except (OSError, ValueError, tomlkit.exceptions.TOMLKitError):
+        return None
+    return (path.parent / extra).resolve() if isinstance(extra, str) and extra else None
+
+
 def label_exercises(cells: list[navigation.Cell], lesson: Lesson, term: Term) -> None:
     """Put a notice above the statement of each unassigned exercise, and stop calling the assigned ones optional."""
     for exercise in lesson.exercises:

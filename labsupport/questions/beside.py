@@ -10,13 +10,12 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from labsupport.checks import answer_files
+from labsupport.questions.patterns import Patterns
 
 IGNORED = re.compile(r"(?:^|/)(?:\.|__pycache__/)|^(?:lab_checks|production)/|\.ipynb$")
 IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+(?= import\b)|import [^#\n]+)", re.MULTILINE)
 WHOLE_IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+ )?import (?:\([^)]*\)|[^#\n]+)", re.MULTILINE)
 NAMES_NO_FILE = re.compile(r"^[ \t]*#.*| # [^\n]*| as \w+", re.MULTILINE)
-# This matches the fixed parts of a computed name, as in f"data/run-{n}.csv" or "data/*.csv".
-PATTERN = re.compile(r"""["'](?:\./)?([\w/-]{3,})(?:\{[^{}\n]*\}|\*)([\w-]*\.\w+)["']""")
 
 
 def listed(folder: Path) -> dict[str, Path]:
@@ -25,32 +24,43 @@ def listed(folder: Path) -> dict[str, Path]:
     return {name: path for name, path in paths.items() if not IGNORED.search(name) and path.is_file()}
 
 
-def named(code: str, files: Mapping[str, Path], guessed: Collection[str] = ()) -> dict[str, Path]:
+def named(
+    code: str, files: Mapping[str, Path], scripts: Collection[str] = (), fitting: Collection[str] = ()
+) -> dict[str, Path]:
     """Return those of `files` that `code` imports or has in a string, directly or through such a module.
 
-    For the names in `guessed`, it is enough that a computed name fits, that their package is imported, or that the
-    code runs them as scripts.
+    For the `scripts`, it is enough that the code runs them. For the `fitting` ones, it is enough that it has a pattern
+    for them, names their folder or imports their package.
     """
     found: dict[str, Path] = {}
     while True:
-        code = NAMES_NO_FILE.sub("", code)
-        new = {name: path for name, path in files.items() if name not in found and _names(code, name, name in guessed)}
+        text = with_modules(code, found)
+        patterns = Patterns(text)
+        new = {
+            name: files[name]
+            for name in sorted(files.keys() - found.keys())
+            if _names(text, name, name in fitting)
+            or (name in scripts and spells(text, name))
+            or (name in fitting and patterns.reach(name))
+        }
         if not new:
             return found
         found |= new
-        code += "".join("\n" + path.read_text("utf-8", "replace") for path in new.values() if path.suffix == ".py")
 
 
-def _names(code: str, name: str, may_guess: bool) -> bool:
-    if may_guess and spells(code, name):
-        return True
+def with_modules(code: str, files: Mapping[str, Path]) -> str:
+    """Return `code` followed by that of the modules among `files`, without comments and aliases."""
+    modules = [path.read_text("utf-8", "replace") for path in files.values() if path.suffix == ".py"]
+    return NAMES_NO_FILE.sub("", "\n".join([code, *modules]))
+
+
+def _names(code: str, name: str, is_package_enough: bool) -> bool:
     if name.endswith(".py"):
         top, *below = name.removesuffix(".py").split("/")
         words = {"__init__", *re.findall(r"\w+", "\n".join(WHOLE_IMPORT.findall(code)))}
         imported = answer_files.imported_names("\n".join(IMPORT.findall(code)))
-        return top in imported and (may_guess or words.issuperset(below))
-    is_computed = any(name.startswith(start) and name.endswith(end) for start, end in PATTERN.findall(code))
-    return (may_guess and is_computed) or _quotes(code, name)
+        return top in imported and (is_package_enough or words.issuperset(below))
+    return _quotes(code, name)
 
 
 def spells(code: str, name: str) -> bool:

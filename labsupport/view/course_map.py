@@ -24,6 +24,11 @@ def address(lesson: Fields, exercise: Fields | None = None) -> str:
     return f"{quote(lesson['notebook'])}#cell-id=x-{exercise['id'].replace('.', '-')}"
 
 
+def deadlines(standing: Fields, shown: Collection[str] = ()) -> list[str]:
+    """Return a line for the deadline of each assignment, apart from those that are `shown` elsewhere."""
+    return [f"{name} is due {due}" for name, due in standing.get("due", {}).items() if name not in shown]
+
+
 class CourseMap(Table):
     """A table with one row per lesson, in which a symbol shows the state of each exercise.
 
@@ -68,6 +73,7 @@ class CourseMap(Table):
         if stops := self._stops():
             links = [self._link(f"{SIGNS[stop['state']]}\xa0{stop['id']}", stop) for stop in stops]
             caption += f"<p>{self._tour_name()}: {'&ensp; '.join(links)}</p>"
+        caption += "".join(f"<p>{escape(line)}</p>" for line in self._other_deadlines())
         return f"{caption}<table><thead><tr>{head}</tr></thead><tbody>{''.join(rows)}</tbody></table>"
 
     def text(self) -> str:
@@ -75,7 +81,13 @@ class CourseMap(Table):
         lines = [super().text(), *self._setbacks]
         if stops := self._stops():
             lines.append(f"{self._tour_name()}: {'  '.join(map(self._label, stops))}")
-        return "\n".join(lines)
+        return "\n".join([*lines, *self._other_deadlines()])
+
+    def _other_deadlines(self) -> list[str]:
+        """Return the deadlines of the assignments that have no row, because they consist of the tour's tasks."""
+        return deadlines(
+            self.standing, {name for one in self.standing["lessons"] for name in one.get("assignments", ())}
+        )
 
     def _stops(self) -> list[Fields]:
         """Return the stops of the tour, or none if the reader does not have its notebooks."""
@@ -88,7 +100,9 @@ class CourseMap(Table):
 
     def _assignments(self, lesson: Fields) -> list[str]:
         """Return a lesson's cell in the column of assignments, which only a term has."""
-        return [", ".join(lesson["assignments"])] if self._has_term else []
+        due = self.standing.get("due", {})
+        names = [f"{name} (due {due[name]})" if name in due else name for name in lesson.get("assignments", ())]
+        return [", ".join(names)] if self._has_term else []
 
     def _label(self, exercise: Fields) -> str:
         if "name" in exercise:

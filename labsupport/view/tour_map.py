@@ -7,7 +7,7 @@ from collections.abc import Collection
 from html import escape
 
 from labsupport.view.cards import Card
-from labsupport.view.course_map import SIGNS, Fields, address
+from labsupport.view.course_map import SIGNS, Fields, address, deadlines
 
 END_OF_WORKSHOP = {"id": "", "notebook": "", "name": "hand in your answers with python3 -m labsupport pack tour"}
 
@@ -56,7 +56,7 @@ class TourMap(Card):
 
     def text(self) -> str:
         lines = [f"{SIGNS[stop['state']]} {self._label(stop)}" for stop in self._stops]
-        return "\n".join([self.caption, *lines, f"Next: {self._next['name']}"])
+        return "\n".join([self.caption, *lines, f"Next: {self._next['name']}", *deadlines(self.standing)])
 
     def _label(self, stop: Fields) -> str:
         return f"{stop['name']} (you are here)" if stop["id"] == self._here else stop["name"]

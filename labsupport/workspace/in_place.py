@@ -8,6 +8,7 @@ last. It contains the manifest, so an interrupted update still counts as the old
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import os
 import re
 import shlex
@@ -28,6 +29,7 @@ from labsupport.workspace.repository import is_clone
 
 PACKAGE = "labsupport"
 STAGING = ".lab-update"
+EXCHANGE = 2  # This flag is RENAME_EXCHANGE on Linux, and RENAME_SWAP on macOS.
 NEWEST = 'name the newest download, which your browser may have saved under a name such as "course (1).zip"'
 
 
@@ -136,6 +138,8 @@ def _stage_package(folder: Folder, package: Mapping[str, bytes], present: Mappin
 
 
 def _swap_package(root: Path) -> None:
+    if _exchange(root / PACKAGE, root / STAGING / PACKAGE):
+        return
     previous = root / STAGING / "previous"
     try:
         os.replace(root / PACKAGE, previous)
@@ -143,6 +147,14 @@ def _swap_package(root: Path) -> None:
     finally:
         if not (root / PACKAGE).exists():
             os.replace(previous, root / PACKAGE)
+
+
+def _exchange(first: Path, second: Path) -> bool:
+    """Swap two folders atomically, so that even SIGKILL leaves a package. Return False if the file system cannot."""
+    libc = ctypes.CDLL(None)
+    rename = getattr(libc, "renameat2", None) or getattr(libc, "renameatx_np", None)
+    # With absolute paths, the call ignores the descriptors of their folders.
+    return rename is not None and rename(-1, bytes(first.absolute()), -1, bytes(second.absolute()), EXCHANGE) == 0
 
 
 def _link_or_copy(source: str, destination: str) -> None:

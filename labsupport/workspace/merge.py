@@ -176,7 +176,7 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
                 index = old_ids.index(cell_id)
                 earlier = list(itertools.takewhile(_is_correction, old["cells"][index + 1 :]))
                 notes[old_ids[index + len(earlier)]] = unless_present(note, earlier[-1:])
-                result.corrected.append(cell_id.removeprefix("x-").replace("-", "."))
+                result.corrected.append(_exercise_name(current))
         elif is_revised:
             group[:] = [_with_labels(current, cell), quoted(cell, QUOTE_HEADING)]
             result.conflicts.append(cell_id)
@@ -301,6 +301,13 @@ def text_cell(text: str) -> Cell:
 def _tags_of(cell: Cell) -> list[str]:
     tags = cell["metadata"].get("tags")
     return tags if isinstance(tags, list) else []
+
+
+def _exercise_name(cell: Cell) -> str:
+    """Return the number of an exercise cell. In an instructor's notebook, only its tags have that."""
+    if cell["id"].startswith("x-"):
+        return cell["id"].removeprefix("x-").replace("-", ".")
+    return ", ".join(tag for tag in _tags_of(cell) if re.fullmatch(r"\d+\.\d+", tag)) or describe(cell)
 
 
 def _has_tag(cell: Cell, tag: str) -> bool:

@@ -25,9 +25,9 @@ exercises = ["01"]
 UNDATED = {"01.1", "01.2", "01.3"}
 
 
-def hand_out(path, day, minute=0, despite_late_work=False, exercise="00.1"):
+def hand_out(path, day, minute=0, despite_late_work=False, exercise="00.1", earlier=()):
     now = datetime.datetime(2020, 1, day, 12, minute, tzinfo=datetime.timezone.utc)
-    return require_closed(path, frozenset([exercise]), despite_late_work, now)
+    return require_closed(path, frozenset([exercise]), despite_late_work, now, earlier)
 
 
 @pytest.mark.parametrize(
@@ -51,13 +51,14 @@ def test_a_week_closes_at_the_cutoff_after_its_last_extension(tmp_path, line, la
     assert hand_out(path, 11, minute=1, despite_late_work=True) == UNDATED
 
 
-def test_a_week_needs_a_deadline_but_no_cutoff(tmp_path, capsys):
+def test_a_week_needs_a_deadline_and_without_a_cutoff_the_instructors_word_once(tmp_path):
     path = tmp_path / "spring.toml"
     path.write_text(TERM.replace("cutoff", "# cutoff"))
     with pytest.raises(LearnerError, match="second has no deadline"):
         hand_out(path, 12, despite_late_work=True, exercise="01.1")
-    hand_out(path, 12)
-    assert "no more late work for first" in capsys.readouterr().out
+    with pytest.raises(LearnerError, match="Late work for first may still earn points"):
+        hand_out(path, 12)
+    assert hand_out(path, 12, despite_late_work=True) == hand_out(path, 12, earlier=["00.1"]) == UNDATED
 
 
 @pytest.mark.parametrize(("month", "error"), [("May", "bob has an extension"), ("Frimaire", "bob may still work")])

@@ -209,7 +209,7 @@ def test_a_question_gets_a_marked_file_or_one_that_it_writes_only_if_that_is_nam
     assert selection.LIST in release_questions(tmp_path, "--include", "lessons/week1/how.txt", status=2)
     write(tmp_path / "ours", {selection.LIST: b"lessons/log.txt"})
     release_questions(tmp_path, "--include", "lessons/week1/how.txt")
-    assert "will not see the image no such.png" in release_questions(tmp_path)
+    assert "links to lessons/no such.png, which learners lack" in release_questions(tmp_path)
     names = edition.read_manifest(tmp_path / "edition").keys()
     assert {"lessons/log.txt", "lessons/week1/how.txt"} < names and "lessons/week1/data.csv" not in names
 

@@ -8,6 +8,7 @@ from labsupport.errors import LearnerError
 from labsupport.publish import questions
 from labsupport.publish.question_files import Names
 from labsupport.questions import beside, question
+from labsupport.questions.patterns import Patterns
 from tests.questions.authoring import NAME, hidden, save, solution, text
 
 ESSAY = text(solution("Ours"), "points-1")
@@ -79,12 +80,56 @@ def handed(root):
     return set(question.released(root / "lessons/lab_checks/l60_quiz").handed)
 
 
-def test_a_pattern_or_a_package_brings_no_file_that_only_hidden_tests_name(tmp_path):
+def hidden_files(root):
+    keys = question.released(root / "lessons/lab_checks/l60_quiz").questions[0].hidden_files
+    return set(beside.with_keys(keys, root / "solutions"))
+
+
+def test_a_pattern_or_a_package_brings_only_named_files(tmp_path, capsys):
     public = {"kit/__init__.py", "kit/util.py", "run-1.csv"}
-    files = {f"lessons/{name}": "" for name in (*public, "kit/oracle.py", "run-hidden.csv")}
+    private = {"kit/oracle.py", "kit/solved.py", "run-hidden.csv"}
+    files = {f"lessons/{name}": "" for name in (*public, *private, "run-marks.csv")}
     tests = hidden("from kit import oracle\nassert q == open('run-hidden.csv').read()")
-    release(tmp_path, ["from kit import util\nopen(f'run-{1}.csv')", solution("q = ''"), tests], files)
-    assert handed(tmp_path) == public
+    cells = ["from kit import util\nopen(f'run-{1}.csv')", solution("q = ''"), tests]
+    release(tmp_path, cells, files, named=["lessons/run-1.csv"])
+    assert handed(tmp_path) == public and hidden_files(tmp_path) == private
+    assert "which their code may read: run-marks.csv\n" in capsys.readouterr().out
+
+
+def test_hidden_tests_get_their_own_folder_and_see_the_learners_folder_as_learners_do(tmp_path):
+    names = ["lessons/logs/1.log", "lessons/logs/marks.csv", "solutions/logs/notes.txt", "solutions/more/2.log"]
+    tests = "assert count('logs') == 1\n" + hidden("assert count('more') == 1")
+    cells = ["import os", solution("def count(folder): return len(os.listdir(folder))"), tests]
+    release(tmp_path, cells, dict.fromkeys(names, ""), named=names[:1])
+    assert handed(tmp_path) == {"logs/1.log"} and hidden_files(tmp_path) == {"more/2.log"}
+
+
+TREE = ("top.csv", "data/a1.csv", "data/b1.csv", "data/hw/a.log", "data/exam/a.log")
+
+
+@pytest.mark.parametrize(
+    ("source", "reached"),
+    [
+        ("glob('*.csv')", ["top.csv"]),
+        ("os.listdir('./data/')", ["data/a1.csv", "data/b1.csv"]),
+        ("Path('data').glob('a*')", ["data/a1.csv"]),
+        ("os.path.join('data', 'hw', name)", ["data/hw/a.log"]),
+        ("(Path('data') / 'hw').iterdir()", ["data/hw/a.log"]),
+        ("D = Path('data')\n(D / 'hw').iterdir()", ["data/a1.csv", "data/b1.csv", "data/hw/a.log"]),
+        ("open(f'{HERE}/data/a{n:d}.csv'), 'data/b%d.csv' % n", ["data/a1.csv", "data/b1.csv"]),
+        ("glob('data/**/*.log')", ["data/hw/a.log", "data/exam/a.log"]),
+        ("os.walk('data')", TREE[1:]),
+        ("!wc -l data/hw/*", ["data/hw/a.log"]),
+        ("print(f'{n}', f'{a}.{b}', '*' * 9, 'the data', '', '/')", []),
+    ],
+)
+def test_a_pattern_or_a_folders_name_reaches_only_what_it_matches(source, reached):
+    assert list(filter(Patterns(source).reach, TREE)) == list(reached)
+
+
+def test_a_missing_package_gets_advice_about_packages(tmp_path):
+    with pytest.raises(LearnerError, match="install the package that provides absent_library"):
+        release(tmp_path, ["import absent_library", solution("q = absent_library.Q"), "assert q == 3"], {})
 
 
 def test_a_file_that_only_the_solution_names_goes_out_once_the_text_mentions_it(tmp_path):

@@ -192,6 +192,20 @@ def interrupted(path, step):
         return update(path) == 130
 
 
+def test_no_rename_leaves_the_folder_without_a_package(home, release, monkeypatch):
+    """SIGKILL runs no cleanup, and without a package the learner could not repeat the update."""
+    path = release(NEW)
+    replace = os.replace
+
+    def replace_and_look(*paths):
+        replace(*paths)
+        assert (home / edition.MANIFEST).is_file()
+
+    monkeypatch.setattr(os, "replace", replace_and_look)
+    assert update(path) == 0
+    assert_updated(home)
+
+
 def test_an_interruption_at_any_step_leaves_the_old_package_and_can_be_resumed(home, release, tmp_path):
     path = release(NEW)
     start = shutil.copytree(home, tmp_path / "start")

@@ -54,6 +54,14 @@ class PolicyFile:
         """Return a setting of the whole term as it is written, or None."""
         return self._document.unwrap().get(key)
 
+    def due(self, assignment: str) -> datetime.datetime | None:
+        """Return an assignment's deadline, whatever the other settings are. Raise a `LearnerError` if it is invalid."""
+        settings = {key: self.get(key) for key in ("time_zone", "date_order") if self.get(key) is not None}
+        table = {key: value for key, value in self.get("assignments")[assignment].items() if key == "due"}
+        values = self._converted("", settings, TERM_KEYS) if table else {}
+        due = functools.partial(_due, zone=values.get("time_zone"), order=values.get("date_order", ""))
+        return self._converted(f"assignments.{assignment}.", table, {"due": due}).get("due")
+
     def set(self, *keys: str, value: Any) -> None:
         """Set the value at a path of keys, and create the tables that lead to it."""
         *tables, key = keys
