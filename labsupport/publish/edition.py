@@ -105,7 +105,7 @@ def given_out(
     leads_with_tour = plan.leads_with_tour and not plan.assignments and all(map(catalogue.is_quiz, present))
     _fit_to_class(files, omitted, plan.assignments, leads_with_tour)
     if leads_with_tour or not present:
-        files = workshop.trimmed(files, present, kept)
+        files = workshop.trimmed(files, present, kept, plan.assignments)
     files = chosen.final(files)
     handout.add(files, plan)
     # `pack` compares the learner's notebooks with these copies. The grader would take an .ipynb file for a submission.

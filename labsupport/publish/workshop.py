@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from urllib.parse import quote
 
 from labsupport.checks.exercise import Lesson
-from labsupport.lessons import catalogue
+from labsupport.lessons import catalogue, route
 
 PAGES_OF_THE_FULL_COURSE = re.compile(
     r"lessons/(CONCEPTS\.md|examples/(?!shop/|README\.md).*)"
@@ -47,7 +47,12 @@ def work(quizzes: Sequence[Lesson]) -> str:
     return " ".join([catalogue.TOUR_NAME, *(one.number for one in quizzes if one.exercises)])
 
 
-def trimmed(edition: Mapping[str, bytes], quizzes: Sequence[Lesson], kept: Collection[str]) -> dict[str, bytes]:
+def trimmed(
+    edition: Mapping[str, bytes],
+    quizzes: Sequence[Lesson],
+    kept: Collection[str],
+    term: Sequence[route.Assignment] = (),
+) -> dict[str, bytes]:
     """Return the files of the workshop, with a README of its own and no link to a file that was left out."""
     files = {
         name: data for name, data in edition.items() if name in kept or not PAGES_OF_THE_FULL_COURSE.fullmatch(name)
@@ -56,6 +61,7 @@ def trimmed(edition: Mapping[str, bytes], quizzes: Sequence[Lesson], kept: Colle
     if quizzes:
         links = ", ".join(f"[{one.number} · {one.title}](lessons/{one.notebook}.ipynb)" for one in quizzes)
         stops.append(f"\nThen answer your instructor's questions: {links}.")
+    stops += [f"\n{one.name} is due {one.due}." for one in term if one.due]
     files["README.md"] = README.format(stops="\n".join(stops), work=work(quizzes)).encode()
     if EXAMPLES in files and len(files) < len(edition):  # Only its last section is about a program that remains.
         files[EXAMPLES] = b"".join(files[EXAMPLES].rpartition(b"# The shop\n")[1:])

@@ -92,7 +92,9 @@ def test_over_renewals_learners_get_only_the_named_notebooks_and_their_listed_fi
 
 
 def warnings_in(output):
-    return [line for line in output.splitlines() if line.startswith("warning")]
+    """Return the warnings, apart from those about the course's files that this small copy of it lacks."""
+    lines = [line for line in output.splitlines() if line.startswith("warning")]
+    return [line for line in lines if not any(f"links to {name}," in line for name in shipped.listed())]
 
 
 def test_release_names_each_file_that_learners_would_miss_until_it_is_in_lessons(course, command):  # noqa: F811

@@ -10,7 +10,7 @@ import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, pages, references, selection, shipped
+from labsupport.publish import edition, missing, pages, references, selection, shipped
 from tests import given
 from tests.publish.editing import append, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
@@ -48,8 +48,11 @@ def whole_course(tmp_path_factory):
 
 
 def test_an_untouched_course_has_all_of_its_files_and_nothing_to_report(whole_course):
-    assert selection.Selection(whole_course).final().keys() == {*shipped.listed(), *selection.TOP_FILES}
+    files = selection.Selection(whole_course).final()
+    assert files.keys() == {*shipped.listed(), *selection.TOP_FILES}
     assert report(whole_course) == []
+    pages_as_given = {name: edition.for_learners(name, data) for name, data in files.items()}
+    assert list(missing.warnings(selection.shelf_of(whole_course), pages_as_given)) == []
 
 
 def test_no_name_in_the_courses_own_text_brings_a_file(whole_course):

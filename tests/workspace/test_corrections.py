@@ -43,13 +43,24 @@ def test_a_correction_is_shown_below_the_answer_once(tmp_path, place):
     def updated():
         return update(work, new) if place == "folder" else "\n".join(clones.update(work).notes)
 
-    assert updated().count("starter code of task changed") == 1
+    assert updated().count("starter code of the cell task (“LIMIT = 2”) changed") == 1
     answer, note = sources(work / LESSON).values()
     assert answer == ANSWER
     assert "```diff\n-LIMIT = 1\n+LIMIT = 2\n" in note
     before = snapshot(work / "lessons")
     assert updated() == ""
     assert snapshot(work / "lessons") == before
+
+
+def test_a_correction_names_an_instructors_question_by_its_number(tmp_path):
+    def released(starter):
+        content = json.loads(course("1", task=starter)[LESSON])
+        content["cells"][0]["metadata"]["tags"] += ["60.1", "60.2"]
+        return {LESSON: merge.dumps(content)}
+
+    update(tmp_path, released(STARTER))
+    edit(tmp_path / LESSON, task=ANSWER)
+    assert "The starter code of 60.1, 60.2 changed" in update(tmp_path, released(STARTER.replace("= 1", "= 2")))
 
 
 def test_corrections_are_listed_in_the_order_in_which_to_apply_them(tmp_path):
