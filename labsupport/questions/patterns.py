@@ -12,6 +12,8 @@ JOINT = re.compile(r"\)?\s*(?:/|\.glob\(|\.joinpath\()\s*")
 SHELL_ARGUMENTS = re.compile(r"^[ \t]*[!%]\S*(.*)", re.MULTILINE)
 PLACEHOLDER = re.compile(r"\{[^{}]*\}|%\d*[sd]")
 COMPUTED_FOLDER = re.compile(r"^\{[^{}]*\}/")
+WILDCARD = re.compile(r"[*?]|\[[^\]]*\]")
+MIN_FIXED = 3  # A pattern that begins with a wildcard part needs this many fixed characters, as in "*.py".
 ENTERS_SUBFOLDERS = re.compile(r"\b(?:walk|rglob|copytree)\(")
 
 
@@ -37,7 +39,7 @@ class Patterns:
         for start in range(len(parts)):
             for path in self._paths if start in ends else ():
                 # A lone "*" continues a path, but says too little to begin one.
-                if start or re.search(r"\w", "".join(path)):
+                if start or _is_specific(path):
                     ends.update(_ends(path, parts, start))
         return len(parts) in ends
 
@@ -60,10 +62,16 @@ def _strings(code: str) -> list[str]:
 
 
 def _parts(text: str) -> tuple[str, ...]:
-    if PLACEHOLDER.search(text) and not re.search(r"[\w*]", PLACEHOLDER.sub("", text)):
-        return ()  # A string such as f"{count}" would match every file.
     pattern = PLACEHOLDER.sub("*", COMPUTED_FOLDER.sub("", text))
-    return tuple(part for part in pattern.split("/") if part not in ("", "."))
+    parts = tuple(part for part in pattern.split("/") if part not in ("", "."))
+    # A string such as f"{seconds}s" is hardly a path, and would match many.
+    is_message = parts and pattern != text and "*" not in text and not _is_specific(parts)
+    return () if is_message else parts
+
+
+def _is_specific(path: Sequence[str]) -> bool:
+    fixed = re.findall(r"[\w.-]", WILDCARD.sub("", "".join(path)))
+    return len(fixed) >= MIN_FIXED or not WILDCARD.search(path[0])
 
 
 def _ends(path: Sequence[str], parts: Sequence[str], start: int) -> Iterator[int]:

@@ -53,7 +53,7 @@ class Merged:
         data: The content of the merged notebook file.
         answers: The number of edited exercise cells that were carried over.
         own_cells: The number of other cells that the learner added or edited.
-        conflicts: The ids of the cells that both the learner and the course changed.
+        conflicts: Descriptions of the cells that both the learner and the course changed.
         corrected: The exercises whose answers are now followed by a change to their starter.
         warnings: Sentences about anything else that the learner should look at.
     """
@@ -179,7 +179,7 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
                 result.corrected.append(_exercise_name(current))
         elif is_revised:
             group[:] = [_with_labels(current, cell), quoted(cell, QUOTE_HEADING)]
-            result.conflicts.append(cell_id)
+            result.conflicts.append(describe(current))
         else:
             group[0] = _with_identity(cell, current)
             own.add(cell_digest(cell))

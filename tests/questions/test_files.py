@@ -120,7 +120,7 @@ TREE = ("top.csv", "data/a1.csv", "data/b1.csv", "data/hw/a.log", "data/exam/a.l
         ("glob('data/**/*.log')", ["data/hw/a.log", "data/exam/a.log"]),
         ("os.walk('data')", TREE[1:]),
         ("!wc -l data/hw/*", ["data/hw/a.log"]),
-        ("print(f'{n}', f'{a}.{b}', '*' * 9, 'the data', '', '/')", []),
+        ("print(f'{n}', f'{a}.{b}', f'{n}a', '[a-z]*', '*' * 9, 'the data', '', '/')", []),
     ],
 )
 def test_a_pattern_or_a_folders_name_reaches_only_what_it_matches(source, reached):
