@@ -87,7 +87,7 @@ def test_a_cell_that_both_changed_is_quoted_and_the_answer_keeps_its_definitions
     setup = "import math, time\nimport json as j\nunused = 1\nFACTOR = math.floor(6.5)"
     edit(work / LESSON, setup=setup, task="def answer(unused=None):\n    return unused or j.loads('7') * FACTOR")
     [note] = update(work, SECOND).notes
-    assert "as text: setup" in note
+    assert "as text: the cell setup (“import time”)" in note
     cells = nbformat.read(work / LESSON, 4).cells
     assert (cells[1].source, cells[2].cell_type) == ("import time", "markdown")
     assert setup in cells[2].source
