@@ -53,7 +53,7 @@ class Merged:
         data: The content of the merged notebook file.
         answers: The number of edited exercise cells that were carried over.
         own_cells: The number of other cells that the learner added or edited.
-        conflicts: The ids of the cells that both the learner and the course changed.
+        conflicts: Descriptions of the cells that both the learner and the course changed.
         corrected: The exercises whose answers are now followed by a change to their starter.
         warnings: Sentences about anything else that the learner should look at.
     """
@@ -176,10 +176,10 @@ def merge(old: Notebook, new: Notebook, base: Cells, starters: Mapping[str, str]
                 index = old_ids.index(cell_id)
                 earlier = list(itertools.takewhile(_is_correction, old["cells"][index + 1 :]))
                 notes[old_ids[index + len(earlier)]] = unless_present(note, earlier[-1:])
-                result.corrected.append(cell_id.removeprefix("x-").replace("-", "."))
+                result.corrected.append(_exercise_name(current))
         elif is_revised:
             group[:] = [_with_labels(current, cell), quoted(cell, QUOTE_HEADING)]
-            result.conflicts.append(cell_id)
+            result.conflicts.append(describe(current))
         else:
             group[0] = _with_identity(cell, current)
             own.add(cell_digest(cell))
@@ -301,6 +301,13 @@ def text_cell(text: str) -> Cell:
 def _tags_of(cell: Cell) -> list[str]:
     tags = cell["metadata"].get("tags")
     return tags if isinstance(tags, list) else []
+
+
+def _exercise_name(cell: Cell) -> str:
+    """Return the number of an exercise cell. In an instructor's notebook, only its tags have that."""
+    if cell["id"].startswith("x-"):
+        return cell["id"].removeprefix("x-").replace("-", ".")
+    return ", ".join(tag for tag in _tags_of(cell) if re.fullmatch(r"\d+\.\d+", tag)) or describe(cell)
 
 
 def _has_tag(cell: Cell, tag: str) -> bool:
