@@ -62,7 +62,7 @@ and pack your work:
 ```
 python3 -m labsupport progress                # lists the exercises that you have done, and the next one
 python3 -m labsupport pytest lessons -k {first}    # checks your saved answers to lesson {first} with testbook
-python3 -m labsupport pack {first}                 # writes the zip file to submit; name each lesson of the assignment
+python3 -m labsupport pack {first}                 # writes the zip file to submit; name the assignment, or its lessons
 ```
 
 {introductions}
