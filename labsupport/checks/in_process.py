@@ -34,7 +34,7 @@ from labsupport.observe.child import reports
 from labsupport.observe.child.failures import MAX_OUTPUT_BYTES, ChildEnded, Failure, Gone, Stuck
 from labsupport.observe.child.main import load, unload_files, write_files
 from labsupport.observe.child.nodes import NodeServer, side_effects_forbidden
-from labsupport.observe.child.reporting import Tell
+from labsupport.observe.child.reporting import Tell, learner_frames
 from labsupport.processes import pyodide
 from labsupport.sim import watchdog
 
@@ -150,10 +150,11 @@ class InProcessChild(contextlib.AbstractContextManager["InProcessChild"]):
         try:
             with self.active(), deadline:
                 return _interruptible(function)
-        except _TimeIsUp:
+        except _TimeIsUp as stopped:
             self.is_endless = True
             self.exit_status = 1
-            raise Stuck(f"waited {timeout_s:.0f} s for {what}") from None
+            frames = learner_frames(stopped)
+            raise Stuck(f"waited {timeout_s:.0f} s for {what}", is_endless=True, frames=frames) from None
         except BaseException as error:  # This includes SystemExit, which must not end the notebook's kernel.
             self.tell.failed(error)
             self.exit_status = 1

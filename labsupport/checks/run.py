@@ -383,7 +383,7 @@ def _decide(exercise: Exercise, answer: Answer, run: Run) -> Decided:
         run.scene.proof = ended.child
         return _ended(ended)
     except Stuck as stuck:
-        return Decided(Outcome.FAIL, f"the check {stuck}, but {NO_PROGRESS}")
+        return _stuck(stuck)
     except TimeoutError as late:
         what = str(late) or "the check timed out"
         return Decided(Outcome.UNKNOWN, f"{what}; the machine may be too busy, so run the check again")
@@ -410,6 +410,18 @@ def check_failed(error: str, evidence: Sequence[str] = ()) -> Decided:
     """Return the unknown result for an exception of the check or of its driver."""
     summary = f"{CHECK_FAILED}: {textwrap.shorten(error, MAX_ERROR_CHARACTERS)}"
     return Decided(Outcome.UNKNOWN, summary, evidence=tuple(evidence), cause=Cause.CHECK_RAISED)
+
+
+def _stuck(stuck: Stuck) -> Decided:
+    """Return the result for code that was blocked or in an endless loop, with the line that it was executing."""
+    sentences = [f"the check {stuck}, but {NO_PROGRESS}"]
+    if stuck.frames:
+        frame = stuck.frames[-1]
+        state = "still running" if stuck.is_endless else "waiting"
+        sentences.append(f"It was {state} in {frame.function}, at line {frame.line}: `{frame.source}`")
+    if stuck.is_endless:
+        sentences.append("Look for an endless loop")
+    return Decided(Outcome.FAIL, ". ".join(sentences), evidence=Failure("", "", stuck.frames).lines[:-1])
 
 
 def _lacks_resource(error: Exception) -> Decided:

@@ -460,7 +460,7 @@ class Stage:
             if exited or failed:
                 self._raise_child_ended(actor, timer)
             self._end_if_undecoded()
-            self._reject_if_flooding()
+            self._reject_if_flooding(actor)
 
             if (done_now := progress()) != done:
                 done = done_now
@@ -478,7 +478,10 @@ class Stage:
         if result := condition():
             return result
         was_computing = actor.worked_s - worked_s > GRACE_PERIOD_S / 2
-        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic(), was_computing)
+        ended_at = time.monotonic()
+        # A fast loop has turned the recording of lines off, so only the process itself knows where it is.
+        frames = actor._stack() if was_computing else ()
+        self.run.scene.expired_wait = Wait(actor, began_at, ended_at, was_computing, frames)
         return None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
@@ -622,7 +625,7 @@ class Stage:
     def _progress_timer(self, actor: Child, silence_s: float) -> _ProgressTimer:
         return _ProgressTimer(self.wire, actor, self._names[actor], silence_s or self.silence_s)
 
-    def _reject_if_flooding(self) -> None:
+    def _reject_if_flooding(self, actor: Child) -> None:
         if self.wire.is_full:
             megabytes = self.wire.heard // 1_000_000
             self.run.reject(
@@ -631,6 +634,7 @@ class Stage:
                     f"your code transferred {megabytes} MB over its connections without finishing; look for an "
                     "endless loop"
                 ),
+                evidence=actor.where(),
             )
 
     def _raise_child_ended(self, actor: Child, timer: _ProgressTimer) -> NoReturn:

@@ -85,6 +85,7 @@ class Timeout(NamedTuple):
 
     waited_s: float
     place: Place | None
+    is_computing: bool = False
 
 
 @dataclasses.dataclass(eq=False)

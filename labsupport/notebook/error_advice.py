@@ -103,7 +103,8 @@ def _for_missing_name(name: str, source: str, namespace: dict[str, Any]) -> str:
     cause = f"Likely cause: this kernel is new or was restarted, and has not run the cell that defines `{name}`."
     if cells:
         return f"{cause}\nWhat to do: {_run_from(cells)}"
-    if any(call.function == name for each in statements.statements(source) for call in each.course_calls):
+    is_called = any(call.function == name for each in statements.statements(source) for call in each.course_calls)
+    if is_called or (name == "progress" and "progress()" in source):
         return (
             f"Likely cause: this kernel has not imported `{name}`.\n"
             f"What to do: run `from labsupport import {name}`. After a kernel restart in a lesson, also run the cells\n"

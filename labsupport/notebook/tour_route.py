@@ -15,6 +15,7 @@ from typing import Any
 from labsupport import locations
 from labsupport.lessons import catalogue, route
 from labsupport.notebook import record, sittings
+from labsupport.processes.notebook_kernel import cells_run, ipython_shell
 
 END = "end of stop"  # The kind of the entry that a stop's last cell records.
 STOPS = catalogue.STOP_OF_TASK
@@ -63,6 +64,11 @@ def running_notebook() -> Path | None:
     if tasks and (Path.cwd().name == locations.TOUR_FOLDER or (is_hosted and not locations.enclosing_course())):
         return Path.cwd().parent / f"{STOPS[tasks[-1]].notebook}.ipynb"
     return None
+
+
+def is_at_end() -> bool:
+    """Return whether the running cell closes its stop. The reader may also look at their progress from any other."""
+    return not hasattr(ipython_shell(), "kernel") or "clean_up()" in "".join(cells_run()[-1:])
 
 
 def task_in(notebook: Path) -> str:

@@ -124,6 +124,7 @@ class Tester:
             stalled: set[str] = set()
             stuck = None
             with self._started(pending[-1][1], asked=asked, files=files, **work) as child:
+                child._may_go_on = True
                 try:
                     self._wait(child, pending[-1][1], ahead, stalled)
                 except Stuck as error:

@@ -36,8 +36,18 @@ document.addEventListener("DOMContentLoaded", () => {
     return `data:image/svg+xml,${encodeURIComponent(complete)}`;
   }
 
+  // Return the setting of a slider, a text field, a checkbox or a choice. JupyterLab omits a value that is the default.
+  function settingOf({ _model_name: kind, _options_labels: labels, index, value }) {
+    if (labels) return [index === undefined ? 0 : index].flat().map(each => labels[each]).join(", ");
+    if (/^(Checkbox|ToggleButton)Model$/.test(kind)) return value ? "on" : "off";
+    if (/^(Text|Textarea|Combobox)Model$/.test(kind)) return value ?? "";
+    if (!/^(Bounded)?(Int|Float)(Slider|Text)Model$/.test(kind)) return "";
+    return String(Number((value ?? 0).toPrecision(12))); // A slider's steps add up with rounding errors.
+  }
+
   function htmlOf(state) {
-    if (state.page && isOurs(state)) return `<style>${state._css}</style><div class="lab-live lab-silent">${state.page}</div>`;
+    if (settingOf(state)) return htmlOfText([state.description, settingOf(state)].filter(Boolean).join(": "));
+    if (state.page && isOurs(state)) return `<style>${state._css}</style><div class="lab-live lab-silent lab-in-export">${state.page}</div>`;
     if (["HTMLModel", "HTMLMathModel"].includes(state._model_name)) return htmlOfText(state.description) + (state.value ?? "");
     if (state._model_name === "LabelModel") return htmlOfText([state.description, state.value].filter(Boolean).join(" "));
     if (state._model_name === "ImageModel" && state.buffers?.[0]?.data) {

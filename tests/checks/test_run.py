@@ -120,6 +120,7 @@ def test_a_hanging_answer_times_out_and_its_process_is_killed(tmp_path):
         verdict.outcome is Outcome.FAIL
         and "s for the answer to return, but your code made no progress" in verdict.summary
     )
+    assert "It was waiting in work, at line 2" in verdict.summary and "loop" not in verdict.summary
     assert not any(map(psutil.pid_exists, pids))
 
 
@@ -143,6 +144,7 @@ def test_an_answer_with_an_infinite_loop_fails(tmp_path):
         verdict.outcome is Outcome.FAIL
         and "s for the answer to return, but your code made no progress" in verdict.summary
     )
+    assert "at line 2: `while True: pass`. Look for an endless loop" in verdict.summary
 
 
 def test_a_flood_of_output_neither_blocks_the_answer_nor_fills_the_verdict(tmp_path):

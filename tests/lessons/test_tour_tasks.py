@@ -11,7 +11,7 @@ from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
 from tests.judging import Judge, is_right
-from tests.lessons.tour_answers import MISTAKES, OTHER_DESIGNS, SLIPS, source_of
+from tests.lessons.tour_answers import MISTAKES, OTHER_DESIGNS, SLIPS, lines, source_of
 
 TASKS = [stop.exercises[0] for stop in catalogue.TOUR]
 
@@ -52,8 +52,38 @@ def test_a_mistake_gets_its_diagnosis(task, requirement, misconception, symptom,
 
 
 def test_a_card_names_the_error_that_the_wrong_except_clause_missed(verdict_on):
-    verdict = verdict_on("T.2", {"except grpc.RpcError": "except TimeoutError"})
-    assert "an RpcError with the status DEADLINE_EXCEEDED, which escaped" in VerdictCard(verdict).text()
+    card = VerdictCard(verdict_on("T.2", {"except grpc.RpcError": "except TimeoutError"})).text()
+    assert "an RpcError with the status DEADLINE_EXCEEDED, which escaped" in card
+    assert "`except TimeoutError` names the wrong class" in card and "`grpc.RpcError`" in card
+    assert not re.search("debug_error_string|exits with status", card), card
+
+
+@pytest.mark.parametrize(
+    ("replacements", "is_wrong_class"),
+    [
+        ({"grpc.RpcError": "grpc.StatusCode.DEADLINE_EXCEEDED"}, True),
+        ({"grpc.RpcError": "grpc.Timeout"}, True),
+        ({"attempt == 3": "True"}, False),
+        ({"attempt == 3": "True", "except": lines("except KeyError: pass", "    except")}, False),
+        ({"attempt == 3": "True", "raise": "raise ValueError"}, False),
+    ],
+)
+def test_an_except_clause_is_blamed_only_if_no_clause_has_caught_the_error(replacements, is_wrong_class, verdict_on):
+    verdict = verdict_on("T.2", replacements)
+    assert not verdict and ("names the wrong class" in verdict.summary) == is_wrong_class, verdict.summary
+
+
+@pytest.mark.parametrize("reading", [".greeting", "['message']", ""])
+def test_a_card_names_the_field_that_holds_the_greeting(reading, verdict_on):
+    assert "field `message`" in verdict_on("T.2", {".message": reading}).summary
+
+
+@pytest.mark.long  # The check waits until it is sure.
+@pytest.mark.parametrize(("task", "statement"), [("T.1", "return"), ("T.6", "for delivery")])
+def test_a_card_quotes_the_line_of_an_endless_loop(task, statement, verdict_on):
+    verdict = verdict_on(task, {statement: lines("while True: abs(1)", statement)})
+    card = VerdictCard(verdict).text().partition("What happened")[0]
+    assert re.search(r"at line \d+: `while True: abs\(1\)`.* endless loop", card), card
 
 
 def test_a_card_does_not_show_a_key_of_another_type_as_an_empty_list(verdict_on):

@@ -113,3 +113,10 @@ def test_entries_are_kept_in_memory_until_the_progress_file_is_writable(monkeypa
 def test_every_lesson_is_in_the_catalogue_once_and_in_order():
     numbers = [lesson.number for lesson in catalogue.lessons()]
     assert numbers == sorted(set(numbers))
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("T1", "T.1"), ("t.2", "T.2"), (12.1, "12.1")])
+def test_a_mistyped_id_gets_the_nearest_one_and_no_advice_to_call_another_function(typed, meant):
+    with pytest.raises(LearnerError, match=f'such as "{meant}"') as raised:
+        cells.hint(typed)
+    assert "check(" not in str(raised.value) and "00.1" not in str(raised.value)

@@ -159,3 +159,18 @@ def test_the_users_own_startup_file_still_runs_once(tmp_path):
         assert kernel.run("print(bool(__doc__), '__file__' in dir())").stdout == "False False\n"
     prompt = subprocess.run([sys.executable, "-i"], input="runs", env=environment, capture_output=True, text=True)
     assert prompt.stdout == once
+
+
+@pytest.mark.parametrize("path", sorted((ROOT / "lessons").glob("tour/*.ipynb")) + LESSONS, ids=lambda path: path.stem)
+def test_each_sitting_begins_by_importing_the_calls_that_the_manual_offers(path):
+    sittings_here = list(sittings._sittings(sittings.read_lesson(path)))
+    assert sittings_here
+    for first, *_ in sittings_here:
+        assert {"hint", "progress"} <= first.imports(), first.id
+
+
+def test_progress_in_a_fresh_kernel_gets_advice(kernel):
+    assert FIRST in kernel.run("progress()", "an unsaved cell").stderr
+    kernel.run("__session__ = 'mine.ipynb'")
+    assert "`from labsupport import progress`" in kernel.run("progress()").stderr
+    assert kernel.run("progress += 1").stderr == ""

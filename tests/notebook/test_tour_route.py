@@ -15,6 +15,7 @@ import labsupport
 from labsupport.lessons import catalogue
 from labsupport.notebook import progress, record
 from tests import given
+from tests.kernels import lab_variables, started_kernel
 
 ROUTE = [*catalogue.TOUR, catalogue.lesson("00")]
 PAGES = [f"{place.notebook}.ipynb" for place in ROUTE]
@@ -191,3 +192,13 @@ def test_a_hosted_notebook_shows_the_tour_without_links_to_absent_notebooks(name
     shown = labsupport.progress()
     assert re.search(r"✓ 3 .*you are here", shown.text())
     assert "href" not in shown.html()
+
+
+def test_a_look_at_the_progress_does_not_move_the_reader_on_but_the_closing_cell_does(lessons):
+    variables = lab_variables(lessons) | {record.ENVIRONMENT: str(record.path())}
+    with started_kernel(lessons / "tour", variables) as kernel:
+        kernel.run(f"from labsupport import clean_up, progress\n__session__ = {str(lessons / PAGES[0])!r}")
+        assert not kernel.run("assert '0 of 7' in progress().text()").error
+        assert opened(lessons) == PAGES[0]
+        kernel.run("clean_up()\nprogress()")
+        assert opened(lessons) == PAGES[1]

@@ -217,3 +217,66 @@ def test_hooks_can_be_removed_in_any_order(seed):
             hooks[number].enter_context(wrapping(owner, "function", lambda inner, own=number: inner() | {own}))
         assert owner.function() == set(hooks)
     assert owner.function is set
+
+
+def repeating(server, mistake):
+    """Return a panel whose client pings the server and then calls `mistake`."""
+
+    def client():
+        with redis.Redis.from_url(server.url) as store:
+            store.ping()
+            mistake(store)
+
+    panel = Panel([client, server])
+    panel.repeat(client, per_second=10)
+    return panel
+
+
+def has_failed(panel):
+    return panel.rows()[0].more.startswith("✗")
+
+
+def refuse(store):
+    raise ConnectionRefusedError
+
+
+@pytest.mark.parametrize(
+    "mistake",
+    [lambda store: store.rpsuh("jobs", 1), lambda store: store.rpush("jobs"), refuse],
+    ids=["a typo", "a wrong command", "a wrong address"],
+)
+def test_nothing_is_ticked_until_a_broken_client_works(server, mistake):
+    mistakes = [mistake]
+    panel = repeating(server, lambda store: [each(store) for each in mistakes])
+    until(lambda: has_failed(panel))
+    panel.challenge("Goal", lambda seen: True)
+    until(lambda: "No challenge is ticked while “client” fails" in panel.controls())
+    assert "○ Goal" in panel.text()
+    mistakes.clear()
+    until(lambda: "✓ Goal" in panel.text())
+    assert "No challenge" not in panel.controls()
+
+
+def test_a_typo_that_a_later_call_reaches_stops_the_ticks_too(server):
+    calls = []
+    panel = repeating(server, lambda store: calls.append(1) or (len(calls) > 1 and store.rpsuh("jobs", 1)))
+    until(lambda: has_failed(panel))
+    panel.challenge("Goal", lambda seen: True)
+    until(lambda: "No challenge is ticked" in panel.controls())
+
+
+@pytest.mark.parametrize("has_worked", [True, False])
+def test_a_client_that_fails_because_its_server_is_down_leaves_the_tick(server, has_worked):
+    calls = []
+    if not has_worked:
+        server.nodes[0].kill()
+    try:
+        panel = repeating(server, calls.append)
+        if has_worked:
+            until(lambda: calls)
+            server.nodes[0].kill()
+        until(lambda: has_failed(panel))
+        panel.challenge("Goal", lambda seen: True)
+        until(lambda: "✓ Goal" in panel.text())
+    finally:
+        server.recover()

@@ -80,7 +80,17 @@ class ChildEnded(Exception):
 
 
 class Stuck(TimeoutError):
-    """A wait timed out because the child was blocked or in an endless loop, and not because the machine was busy."""
+    """A wait timed out because the child was blocked or in an endless loop, and not because the machine was busy.
+
+    Attributes:
+        is_endless: Whether the child kept using the CPU.
+        frames: The lines of the learner's code that it was executing, if they are known.
+    """
+
+    def __init__(self, message: str, is_endless: bool = False, frames: Sequence[Frame] = ()) -> None:
+        super().__init__(message)
+        self.is_endless = is_endless
+        self.frames = tuple(frames)
 
 
 class Gone(BaseException):

@@ -203,7 +203,9 @@ def main(report: int) -> int:
         os.symlink(BESIDE, BESIDE.name)
 
     def report_stack(signal_number: int, frame: types.FrameType | None) -> None:
-        tell("stands", frames=user_frames(traceback.extract_stack(frame)))
+        own = user_frames(traceback.extract_stack(frame))
+        stacks = (user_frames(traceback.extract_stack(other)) for other in sys._current_frames().values())
+        tell("stands", frames=own, of_any_thread=own or next(filter(None, stacks), []))
 
     signal.signal(signal.SIGUSR1, report_stack)
     try:

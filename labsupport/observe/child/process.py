@@ -163,6 +163,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
         self.has_started = False
         self.is_endless = False
         self.may_crash = False
+        # A caller that waits again after `Stuck` sets this, so that no signal disturbs the learner's code.
+        self._may_go_on = False
         self._max_output_bytes = MAX_OUTPUT_BYTES
         self.told: list[dict[str, Any]] = []
         self.sleeps: list[reports.Sleep] = []
@@ -211,17 +213,16 @@ class Child(contextlib.AbstractContextManager["Child"]):
 
         The event is removed from `self.told`. See `until` for the errors.
         """
+        return self.until(lambda: self._take_event(name), timeout_s=timeout_s, what=what or f"the event {name!r}")
 
-        def take_event() -> dict[str, Any] | None:
-            with self._updated:
-                event = next((event for event in self.told if event["event"] == name), None)
-                if event:
-                    self.told.remove(event)
-                elif not self._ended.is_set():
-                    self._updated.wait(POLL_INTERVAL_S)
-                return event
-
-        return self.until(take_event, timeout_s=timeout_s, what=what or f"the event {name!r}")
+    def _take_event(self, name: str) -> dict[str, Any] | None:
+        with self._updated:
+            event = next((event for event in self.told if event["event"] == name), None)
+            if event:
+                self.told.remove(event)
+            elif not self._ended.is_set():
+                self._updated.wait(POLL_INTERVAL_S)
+            return event
 
     def result(self, timeout_s: float = 30.0, what: str = "your code to finish") -> Any:
         """Wait until the child process exits, and return the result of the function that it ran (the driver).
@@ -246,6 +247,15 @@ class Child(contextlib.AbstractContextManager["Child"]):
             Stuck: The time limit passed, and the process was blocked or in an endless loop.
             TimeoutError: The extended limit passed as well, so the machine is probably too busy.
         """
+        try:
+            return self._poll_until(poll, timeout_s, what)
+        except Stuck as stuck:
+            self.is_endless = stuck.is_endless
+            if not self._may_go_on:
+                stuck.frames = self._stack()  # The process may be gone by the time that the verdict is written.
+            raise
+
+    def _poll_until(self, poll: Callable[[], T | None], timeout_s: float, what: str) -> T:
         began = time.monotonic()
         # Measure CPU time only in the second half of the timeout. A process that has just started uses the CPU for
         # imports, which could be mistaken for an endless loop.
@@ -277,9 +287,8 @@ class Child(contextlib.AbstractContextManager["Child"]):
                     time.sleep(GRACE_PERIOD_S)
                     if (result := poll()) is not None:
                         return result
-                    self.is_endless = endlessness > 1
-                    error = Stuck if is_stuck else TimeoutError
-                    raise error(f"waited {waited_s:.0f} s for {what}")
+                    message = f"waited {waited_s:.0f} s for {what}"
+                    raise Stuck(message, is_endless=endlessness > 1) if is_stuck else TimeoutError(message)
 
     def heard(self, *names: str) -> list[dict[str, Any]]:
         """Return the events with these names that the child process has reported so far."""
@@ -386,9 +395,19 @@ class Child(contextlib.AbstractContextManager["Child"]):
 
         The result is empty if the thread is in an idle event loop.
         """
+        return Failure("", "", self._stack("frames")).lines[:-1]
+
+    def _stack(self, field: str = "of_any_thread") -> tuple[reports.Frame, ...]:
+        """Return the learner's frames in the main thread or, if it has none, in another."""
+        if not self.has_started:  # The process may have no handler for the signal yet.
+            return ()
+        with self._updated:
+            for late in self.heard("stands"):
+                self.told.remove(late)
         try:
             os.kill(self.pid, signal.SIGUSR1)
-            return Failure.of("", "", self.expect("stands", 2)["frames"]).lines[:-1]
+            event = self._poll_until(lambda: self._take_event("stands"), 2, "its stack")
+            return Failure.of("", "", event[field]).frames
         except (OSError, ChildEnded, *MALFORMED_REPORT_ERRORS):  # OSError includes TimeoutError.
             return ()
 
@@ -590,6 +609,7 @@ def result_by_cpu_time(child: Child, limit_s: float, what: str) -> Any:
 
     Importing a large library takes a few seconds of processor time, which can be minutes on a busy machine.
     """
+    child._may_go_on = True
     wait_s = limit_s
     while True:
         try:

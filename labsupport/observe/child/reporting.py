@@ -15,7 +15,7 @@ from typing import Any
 from labsupport.copying.own_modules import is_compiled_source
 from labsupport.errors import ServiceError
 from labsupport.observe.child import reports
-from labsupport.observe.child.recording.recorder import Recorder
+from labsupport.observe.child.recording.recorder import Recorder, message_of
 
 # A child process reports at most this many frames from the end of a traceback. Further frames usually just repeat a
 # recursive call.
@@ -58,12 +58,13 @@ class Tell:
     def failed(self, error: BaseException) -> None:
         """Send the check an exception that the learner's code raised, such as one that a library would only log."""
         self._record(error)
-        self.send(reports.Failed(type(error).__name__, str(error), learner_frames(error)))
+        self.send(reports.Failed(type(error).__name__, message_of(error), learner_frames(error)))
 
     def noticed(self, error: BaseException) -> None:
         """Report an exception that the check tolerates, but that may explain a later failure to the learner."""
         self._record(error)
-        self(reports.NOTICED, kind=type(error).__name__, message=str(error)[:1000], frames=learner_frames(error))
+        message = message_of(error)[:1000]
+        self(reports.NOTICED, kind=type(error).__name__, message=message, frames=learner_frames(error))
 
     def _record(self, error: BaseException) -> None:
         if self._recorder:

@@ -18,6 +18,7 @@ from labsupport.observe.child.failures import display_name
 from labsupport.observe.child.recording import entries
 from labsupport.observe.child.recording.entries import Lost
 from labsupport.observe.child.recording.snapshots import MAX_DEPTH, TYPE, inline
+from labsupport.observe.child.reports import Frame
 from labsupport.observe.child.tape import Action, Tape
 from labsupport.observe.record.output import other_output
 
@@ -26,6 +27,7 @@ MAX_OUTPUT_LINES = 6  # Of one longer piece of output, only the first and the la
 MAX_TREE_KEYS = 100
 MAX_VERB_LENGTH = 20
 MAX_OPEN_CALLS = 200
+CLEAN_EXIT = "exits with status 0"
 SIGNALS = {
     EventKind.KILL: "kills {} with SIGKILL",
     EventKind.TERMINATE: "sends SIGTERM to {}",
@@ -74,6 +76,7 @@ class Activity:
             self._read(entry)
         for at, line in other_output(tape, self._written):
             self._add(at, EventKind.OUTPUT, f"prints: {_clean(line)}")
+        self._omit_exit_after_escape()
         self._timeline.sort(key=lambda moment: moment[0])
         self._lines = sorted(
             ((event.at_s, event) for event in self.events if event.kind is EventKind.LINE), key=lambda line: line[0]
@@ -88,6 +91,12 @@ class Activity:
         """Return the line that was running at a time, or else the last one that had run by then."""
         index = bisect.bisect_right(self._lines, at, key=lambda line: line[0])
         return self.line_at(at) or (self._lines[index - 1][1] if index else None)
+
+    def _omit_exit_after_escape(self) -> None:
+        """Leave out a clean exit after the learner's code has ended with an exception, which the driver has caught."""
+        endings = [event for event in self.events if event.kind in (EventKind.EXCEPTION, EventKind.RETURN)]
+        if endings and endings[-1].raised and endings[-1].raised.has_escaped:
+            self.events = [event for event in self.events if (event.kind, event.text) != (EventKind.EXIT, CLEAN_EXIT)]
 
     def _read(self, entry: entries.Entry) -> None:
         match entry:
@@ -157,6 +166,12 @@ class Activity:
         message = _excerpt(entry.message.splitlines())
         event.raised = Raised(kind, message, has_escaped, Nature(entry.nature % len(Nature)))
         event.text = f"{'raises' if has_escaped else 'raises and catches'} {kind}{f': {message}' if message else ''}"
+
+
+def place_of(frame: Frame) -> Place:
+    """Return the place of a line that a process has reported in a stack, and not on its tape."""
+    source = Source(_clean(frame.function), _clean(display_name(frame.file)), frame.line, (_clean(frame.source),))
+    return Place(source, frame.line, 0)
 
 
 def _action(name: str, action: Action) -> CaseEvent:

@@ -13,7 +13,7 @@ from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKin
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
 from labsupport.observe.record import folding
-from labsupport.observe.record.activity import SIGNALS, Activity, Write
+from labsupport.observe.record.activity import CLEAN_EXIT, SIGNALS, Activity, Write, place_of
 from labsupport.observe.record.calls import calls_of
 from labsupport.observe.record.opening import choose_opening, ending_of, is_cited, last_mention, start_of_timeout
 from labsupport.observe.record.scene import Proof, Scene
@@ -24,7 +24,6 @@ MAX_SETUP_EVENTS = 200
 MAX_EARLIER_MISTAKES = 2
 # The clients of these servers write in the calling thread. A write from elsewhere is a framework's, such as Celery's.
 SENT_BY_CALLER = ("RabbitMQ",)
-CLEAN_EXIT = "exits with status 0"
 END_OF_SETUP = "check: begins a later test case; the steps above are the setup from an earlier one"
 START_OF_LAST_CASE = "check: begins this test case; the steps above are from an earlier one"
 
@@ -122,6 +121,8 @@ def _timeout(scene: Scene, activities: Mapping[Child, Activity]) -> Timeout | No
     wait = scene.expired_wait
     if wait is None:
         return None
+    if wait.frames:
+        return Timeout(wait.ended_at - wait.began_at, place_of(wait.frames[-1]), is_computing=True)
     line = activities[wait.actor].line_at(wait.ended_at) if wait.actor in activities else None
     place = line.place if line else None
     was_working = wait.was_computing or (place and "sleep(" in place.code)

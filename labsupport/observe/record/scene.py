@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 if TYPE_CHECKING:
     from labsupport.observe.child import Child
     from labsupport.observe.child.failures import EndedProcess
-    from labsupport.observe.wiretap import WireEvent, Wiretap
+    from labsupport.observe.child.reports import Frame
+from labsupport.observe.wiretap import WireEvent, Wiretap
 
 # This names the event that a verdict is about. See the argument `at` of `Stage.must`.
 Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
@@ -23,6 +24,7 @@ class Wait(NamedTuple):
     began_at: float
     ended_at: float
     was_computing: bool
+    frames: tuple[Frame, ...] = ()
 
 
 @dataclasses.dataclass

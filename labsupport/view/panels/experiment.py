@@ -14,6 +14,7 @@ from labsupport.view.charts.readings import Reading, Readings, described, is_num
 
 UNATTENDED_S = 180.0
 SAME_TURN_S = 1.5  # The changes of one knob within this time get a single mark.
+BROKEN_CLIENT = "No challenge is ticked while “{}” fails with the error in its box. Fix it, and run the cell again."
 
 
 @dataclasses.dataclass
@@ -83,12 +84,16 @@ class Experiment:
     def latest(self) -> dict[str, Any]:
         return self._readings.latest() if self._readings else {}
 
-    def poll(self) -> None:
-        """Test the open challenges against the current readings."""
+    def poll(self, broken_clients: Sequence[str] = ()) -> None:
+        """Test the open challenges against the current readings, which prove nothing while a client is broken."""
         if self._readings:
             self._readings.is_resting = self.is_resting
         seen = _Seen(self.latest())
         for challenge in self.challenges:
+            if broken_clients and not challenge.is_met:
+                challenge.true_since = None
+                challenge.error = BROKEN_CLIENT.format(broken_clients[0])
+                continue
             try:
                 challenge.observe(seen, self.is_simulated)
                 challenge.error = ""
@@ -100,7 +105,7 @@ class Experiment:
 
     @property
     def errors(self) -> list[str]:
-        of_challenges = [challenge.error for challenge in self.challenges if challenge.error]
+        of_challenges = dict.fromkeys(challenge.error for challenge in self.challenges if challenge.error)
         return [*(self._readings.errors if self._readings else ()), *of_challenges]
 
     def challenges_html(self) -> str:

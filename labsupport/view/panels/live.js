@@ -4,7 +4,7 @@
 //
 // The second half of the file works around three problems in JupyterLab and anywidget.
 
-// A view is marked as no longer live if an idle kernel does not acknowledge an action within this time.
+// A view is marked as no longer live if an idle kernel neither acknowledges an action nor updates the view in this time.
 const ACK_TIMEOUT_MS = 5000;
 // A view says that an action waits for the running cell if the kernel has not acknowledged it within this time.
 const WAIT_NOTICE_MS = 1500;
@@ -70,6 +70,8 @@ function patchAttributes(current, desired) {
 // arrives. A timeout is needed because a restarted kernel does not know the widget and never responds.
 function createActionSender(model, page) {
   let ackTimer = null;
+  let wasUpdated = false; // This tells whether the kernel has updated the view since the timer was set.
+  let hasStopped = false;
   // A dragged slider moves faster than the kernel can simulate, so only its latest value waits for its turn.
   const waitingValues = new Map();
   const notice = document.createElement("p");
@@ -82,27 +84,48 @@ function createActionSender(model, page) {
     notice.remove();
   }
 
+  function markAsStopped() {
+    hasStopped = true;
+    setUnresponsive(true);
+  }
+
+  function awaitAck(delayMs, isOverdue) {
+    clearTimeout(ackTimer);
+    wasUpdated = false;
+    ackTimer = setTimeout(handleAckTimeout, delayMs, isOverdue);
+  }
+
   // A kernel that is busy with a cell will handle the action afterward, so keep waiting for it.
   function handleAckTimeout(isOverdue) {
     const cells = model.widget_manager.context?.model.cells;
     const seesCells = cells?.length > 0; // VS Code's list is always empty.
     // Without the cells, a slow action looks the same, so it gets the longer timeout.
     const mayBeBusy = seesCells ? [...cells].some(cell => cell.executionState === "running") : isOverdue;
-    if (!mayBeBusy && isOverdue) return setUnresponsive(true);
-    if (mayBeBusy && !notice.isConnected && !page.closest(".lab-silent, .jupyter-widgets-disconnected")) {
+    if (!mayBeBusy && isOverdue && !wasUpdated) return setUnresponsive(true);
+    if (mayBeBusy && !page.closest(".lab-silent, .jupyter-widgets-disconnected")) {
       const advice = document.body.matches("[class*=vscode-]") ? INTERRUPT_IN_VS_CODE : INTERRUPT;
-      notice.textContent = seesCells ? `${WAITING} ${advice}` : `${WAITING} ${advice} ${OR_STOPPED}`;
-      page.after(notice);
+      const text = seesCells || wasUpdated ? `${WAITING} ${advice}` : `${WAITING} ${advice} ${OR_STOPPED}`;
+      if (notice.textContent !== text) notice.textContent = text; // A screen reader announces each assignment.
+      if (!notice.isConnected) page.after(notice);
     }
-    ackTimer = setTimeout(handleAckTimeout, ACK_TIMEOUT_MS - WAIT_NOTICE_MS, true);
+    awaitAck(ACK_TIMEOUT_MS - WAIT_NOTICE_MS, true);
   }
 
   const session = model.widget_manager.context?.sessionContext;
   session?.statusChanged.connect((_, status) => {
-    if (["restarting", "autorestarting", "dead"].includes(status)) setUnresponsive(true);
+    if (["restarting", "autorestarting", "dead"].includes(status)) markAsStopped();
   });
   session?.kernelChanged.connect((_, { oldValue }) => {
-    if (oldValue) setUnresponsive(true);
+    if (oldValue) markAsStopped();
+  });
+
+  // On a busy machine, an acknowledgement can queue behind many updates, each of which shows that the kernel runs.
+  model.on("change:page", () => {
+    if (hasStopped) return; // This update was sent before the kernel stopped.
+    wasUpdated = true;
+    if (!page.classList.contains("lab-silent")) return;
+    setUnresponsive(false);
+    awaitAck(ACK_TIMEOUT_MS, true);
   });
 
   // The only custom message that the kernel sends is the acknowledgement of an action.
@@ -125,7 +148,7 @@ function createActionSender(model, page) {
       // The widget's connection was closed when its kernel stopped.
       setUnresponsive(true);
     }
-    ackTimer ??= setTimeout(handleAckTimeout, WAIT_NOTICE_MS, false);
+    if (ackTimer === null) awaitAck(WAIT_NOTICE_MS, false);
   }
 
   return (action, value, isSlider) => {
@@ -243,14 +266,15 @@ function render({ model, el }) {
     }, AUTO_STEP_MS);
   }
 
+  const noticeObserver = new ResizeObserver(([{ target }]) => target.offsetWidth && nameFirstCell(target, model));
   function refresh() {
-    updatePage(page, model.get("page"));
+    updatePage(page, model.get("page") ?? "");
+    const notice = page.querySelector(".lab-ended"); // A view can be displayed before its first page has arrived.
+    if (notice) noticeObserver.observe(notice);
     scheduleAutoStep();
   }
   model.on("change:page", refresh);
   refresh();
-  const notice = page.querySelector(".lab-ended");
-  new ResizeObserver(() => notice.offsetWidth && nameFirstCell(notice, model)).observe(notice);
   return listenToKnobs(page, sendAction);
 }
 

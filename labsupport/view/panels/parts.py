@@ -40,6 +40,11 @@ class Part:
     def state(self) -> str:
         return "starting" if self._is_starting else self.subject.state
 
+    @property
+    def is_impaired(self) -> bool:
+        """Whether this is a server or a proxy with a fault, which can explain the failure of a client."""
+        return False
+
     def box(self) -> Box:
         """Return what the box shows now."""
         raise NotImplementedError
@@ -99,6 +104,10 @@ class ServerPart(Part):
 
     role = ""
 
+    @property
+    def is_impaired(self) -> bool:
+        return self.state != "running"
+
     def box(self) -> Box:
         state = self.state
         node = self.subject
@@ -116,6 +125,10 @@ class ProxyPart(Part):
     def state(self) -> str:
         return "stopped" if self.subject.closed else "running"
 
+    @property
+    def is_impaired(self) -> bool:
+        return self.subject.closed or any(rule.silent or rule.latency_ms for rule in self.subject.rules.values())
+
     def box(self) -> Box:
         lines = [
             f"to the {toward}: {'blocked' if rule.silent else f'{rule.latency_ms / 1000:g} s'}"
@@ -129,6 +142,7 @@ class ClientPart(Part):
 
     Attributes:
         rate: A function that returns the number of calls per second.
+        is_repeated: Whether the panel keeps calling the function.
     """
 
     actions: tuple[str, ...] = ()
@@ -136,6 +150,9 @@ class ClientPart(Part):
     def __init__(self, function: Callable[[], Any], traffic: Traffic) -> None:
         super().__init__(name_of(function), function)
         self.rate: Callable[[], float] = lambda: 0.0
+        self.is_repeated = False
+        self._failure: type[Exception] | None = None  # This is the class of the latest call's exception.
+        self._has_worked = False
         self._traffic = traffic
         self._lines: list[str] = []
         self._began: float | None = None
@@ -154,6 +171,18 @@ class ClientPart(Part):
         role = f"waits {waited_s:.0f} s" if waited_s >= 1 else ""
         return Box(self.name, self.state, "client", self.actions, self._lines, role=role)
 
+    def is_broken(self, has_fault: bool) -> bool:
+        """Return whether the latest call has failed, and the system does not explain that.
+
+        It explains an error of a library or of the network, if the function has worked before, or if a server or a
+        link `has_fault`. It never explains one of Python's own errors, such as `NameError`.
+        """
+        failure = self._failure
+        if failure is None:
+            return False
+        is_reported = failure.__module__ != "builtins" or issubclass(failure, OSError | EOFError)
+        return not (is_reported and (self._has_worked or has_fault))
+
     def call(self) -> None:
         """Call the function once, and keep its result or its exception for the box."""
         self._began = time.monotonic()
@@ -162,6 +191,10 @@ class ClientPart(Part):
                 result = user_functions.call(self.subject)
         except Exception as error:
             result = f"✗ {described(error)}"
+            self._failure = type(error)
+        else:
+            self._failure = None
+            self._has_worked = True
         self._began = None
         self._lines = [] if result is None else [*self._lines, str(result)][-LINES - 1 :]
 

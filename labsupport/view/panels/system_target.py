@@ -161,6 +161,13 @@ class SystemTarget(Target):
             self._troubled_at = time.monotonic()
         return time.monotonic() - self._troubled_at > MAX_AGE_S
 
+    @property
+    def broken_clients(self) -> list[str]:
+        """The repeated functions that fail because of their own code."""
+        is_cut = bool(self._network and self._network.cuts)
+        has_fault = is_cut or any(part.is_impaired for part in self.parts.values())
+        return [part.name for part in self._of(ClientPart) if part.is_repeated and part.is_broken(has_fault)]
+
     def rows(self) -> list[Row]:
         return [Row(box.name, box.state, box.role, more="".join(box.lines[-1:])) for box in self.boxes({})]
 

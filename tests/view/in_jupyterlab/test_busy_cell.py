@@ -211,3 +211,41 @@ def test_a_waiting_cell_ends_after_the_repair(open_notebook, number):
     expect(cell.locator(".jp-InputPrompt")).to_have_text("[*]:")
     repair.click()
     expect_finished(cell)
+
+
+# Each step is an event, after which the script notes whether the view is marked as stopped.
+UNACKNOWLEDGED = """async ([script, steps]) => {
+    const view = await import(URL.createObjectURL(new Blob([script], {type: "text/javascript"})));
+    let html = "", timer, onStatus;
+    const handlers = [];
+    const sessionContext = {statusChanged: {connect: each => (onStatus = each)}, kernelChanged: {connect() {}}};
+    const widget_manager = {context: {model: {cells: [{executionState: "idle"}]}, sessionContext}};
+    const on = (name, handler) => name === "change:page" && handlers.push(handler);
+    view.default.render({model: {widget_manager, get: () => html, on, send() {}}, el: document.querySelector("div")});
+    window.setTimeout = (callback, _, ...values) => (timer = () => callback(...values));
+    html = '<p class="lab-ended" hidden></p><button data-do="go">Go</button>';
+    const events = {
+        update: () => handlers.forEach(handler => handler()),
+        timeout: () => timer(),
+        restart: () => onStatus(sessionContext, "restarting"),
+    };
+    events.update();
+    document.querySelector("button").click();
+    return steps.map(step => (events[step](), Number(!!document.querySelector(".lab-silent"))));
+}"""
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_stopped"),
+    [
+        ("timeout update timeout update timeout timeout", [0, 0, 0, 0, 0, 1]),
+        ("timeout timeout update timeout", [0, 1, 0, 1]),
+        ("restart update", [1, 1]),
+    ],
+)
+def test_a_view_that_gets_updates_is_live_unless_its_kernel_was_restarted(new_context, steps, is_stopped):
+    with new_context() as context:
+        page = context.new_page()
+        page.set_content("<div></div>")
+        script = Path(live.__file__).with_suffix(".js").read_text("utf-8")
+        assert page.evaluate(UNACKNOWLEDGED, [script, steps.split()]) == is_stopped

@@ -189,6 +189,8 @@ with shown:
     display(Markdown(f"Markdown: {MARKUP}"))
 widgets.VBox([
     widgets.Label(f"Label: {MARKUP}"),
+    widgets.FloatSlider(0.1 * 6, description="Lease (s)"),
+    widgets.ToggleButtons(options=["first", "last"], value="last", description="Acknowledge"),
     widgets.Label("Hidden", layout={"display": "none"}),
     panel_with("Beside my own").widget,
     widgets.Accordion([shown], titles=[f"Title: {MARKUP}"]),
@@ -212,6 +214,8 @@ def test_an_export_keeps_the_learners_pictures_and_labels_and_their_text_stays_t
         for kind in ("Label", "Title", "Markdown"):
             assert f"{kind}: <img src=x onerror='window.ran = 1'> & </script>" in text
         assert "Beside my own" in text and not re.search("Hidden|IPython|Figure", text)
+        assert "Lease (s): 0.6\n" in text and "Acknowledge: last" in text
+        assert output.locator(".lab-live svg").first.evaluate("svg => getComputedStyle(svg).filter") == "none"
         assert not page.evaluate("window.ran")
 
 

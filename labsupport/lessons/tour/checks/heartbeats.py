@@ -8,6 +8,8 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.observe.child.returned import Returned, as_text, capture
 
+TIME_LIMIT_S = 10.0  # A right answer takes microseconds, and an endless loop that appends to a list fills the memory.
+
 
 def call(given: Any, tell: Any, heartbeats: dict[str, float], now: float, timeout: float) -> tuple[Returned, str]:
     """Return the result, which is compared as sorted names, and a remark."""
@@ -63,7 +65,8 @@ class Detecting(Stage):
         timeout: float,
         if_reversed: list[str] | None = None,
     ) -> None:
-        result, remark = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout).result()
+        monitor = self.launch("monitor", call, heartbeats=heartbeats, now=now, timeout=timeout)
+        result, remark = monitor.result(TIME_LIMIT_S)
         self.run.remark = self.run.remark or remark
         self.must(
             result.value == alive,

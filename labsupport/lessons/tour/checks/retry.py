@@ -18,8 +18,10 @@ import grpc
 from labsupport.checks.run import situation
 from labsupport.checks.stage import Stage
 from labsupport.lessons.tour.checks import CUSTOMERS
+from labsupport.lessons.tour.checks.except_clauses import clause_that_missed
 from labsupport.lessons.tour.stubs import generated
 from labsupport.observe.child.clock import CLOCK
+from labsupport.observe.child.recording.recorder import message_of
 from labsupport.observe.child.returned import quote
 
 MAX_CALLS = 3
@@ -28,6 +30,7 @@ SHORTENED_TIMEOUT_S = 0.02  # A call that will get no reply waits this long, and
 NO_REPLY = "DEADLINE_EXCEEDED"
 NOT_A_REQUEST = "INTERNAL"  # The client could not serialize its argument.
 REFUSED = "UNAVAILABLE"  # An answer may treat any status but these two as permanent.
+IN_FIELD = "which is in the response's field `message`"
 
 
 def preload() -> None:
@@ -36,12 +39,17 @@ def preload() -> None:
 
 
 class Greeting(NamedTuple):
-    """How one call of `greet` ended, and the timeout and the status of each call that it made."""
+    """How one call of `greet` ended, and the timeout and the status of each call that it made.
+
+    Attributes:
+        wrong_clause: The `except` clause that did not catch a failed call, such as "except TimeoutError".
+    """
 
     outcome: str
     has_raised: bool
     is_last_error: bool
     calls: list[tuple[float | None, str]]
+    wrong_clause: str = ""
 
 
 class FaultyCalls(grpc.UnaryUnaryClientInterceptor):
@@ -89,6 +97,13 @@ def channel_to_greeter(messages: Any, services: Any) -> Iterator[grpc.Channel]:
         server.stop(grace=None).wait()
 
 
+def misreads(error: Exception, response_class: type) -> bool:
+    """Return whether an exception comes from looking for the greeting where the response does not have it."""
+    if isinstance(error, AttributeError):
+        return isinstance(error.obj, response_class)
+    return isinstance(error, TypeError) and response_class.__name__ in str(error)
+
+
 def greet_all(given: Any, tell: Any, customers: list[str], faults: list[str]) -> list[Greeting]:
     messages = importlib.import_module("hello_pb2")
     services = importlib.import_module("hello_pb2_grpc")
@@ -101,11 +116,18 @@ def greet_all(given: Any, tell: Any, customers: list[str], faults: list[str]) ->
             result = given.greet(stub, messages.HelloRequest(name=customer))
         except Exception as error:
             statuses = [status for _, status in log.calls]
+            # A clause that names no exception class at all raises another error while it examines the first one.
+            is_from_call = isinstance(log.last, grpc.RpcError) and log.last in (error, error.__context__)
+            clause = clause_that_missed(log.last) if is_from_call else ""
             if isinstance(error, grpc.Call):
-                return Greeting(f"an RpcError with the status {error.code().name}", True, error is log.last, log.calls)
-            if "OK" in statuses or len(statuses) < MAX_CALLS or isinstance(error, NotImplementedError):
+                outcome = f"an RpcError with the status {error.code().name}"
+                return Greeting(outcome, True, error is log.last, log.calls, clause)
+            is_exhausted = "OK" not in statuses and len(statuses) >= MAX_CALLS
+            is_judged = clause or is_exhausted or misreads(error, messages.HelloResponse)
+            if not is_judged or isinstance(error, NotImplementedError):
                 raise
-            return Greeting(f"{type(error).__name__}: {error}".removesuffix(": "), True, False, log.calls)
+            outcome = f"{type(error).__name__}: {message_of(error)}".removesuffix(": ")
+            return Greeting(outcome, True, False, log.calls, clause)
         if isinstance(result, grpc.RpcError):
             return Greeting("the error as a value", False, False, log.calls)
         outcome = "the whole HelloResponse" if isinstance(result, messages.HelloResponse) else quote(result)
@@ -173,7 +195,7 @@ class Retrying(Stage):
         self.must(
             "OK" not in statuses[:-1],
             misconception="",
-            sentence="your function called again although it already had the greeting",
+            sentence=f"your function called again although it already had the greeting, {IN_FIELD}",
             requirement=1,
         )
         self.must(
@@ -184,12 +206,22 @@ class Retrying(Stage):
             self.must(
                 outcome == greeting,
                 misconception="",
-                sentence="your function did not return the text of the greeting",
+                sentence=f"your function did not return the text of the greeting, {IN_FIELD}",
                 expected=greeting,
                 got=outcome,
                 requirement=1,
             )
             return
+        self.must(
+            not ending.wrong_clause or len(statuses) == MAX_CALLS,
+            misconception="",
+            sentence=(
+                f"your `{ending.wrong_clause}` names the wrong class: call {len(statuses)} failed with {statuses[-1]}, "
+                "and gRPC raises `grpc.RpcError` for every status"
+            ),
+            got=f"{outcome}, which escaped from your function",
+            requirement=3,
+        )
         self.must(
             len(statuses) == MAX_CALLS,
             misconception={"gives_up_early": self.has_retried},

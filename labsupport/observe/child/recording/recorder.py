@@ -30,6 +30,9 @@ MAX_KNOWN_EXCEPTIONS = 100
 MAX_SOURCE_LINE_LENGTH = 200
 NETWORK_ERRORS = (OSError, EOFError)
 QUOTED_STACK = re.compile(r"\sTraceback \(most recent call last\):\n|\n\tat ")
+FAILED_RPC = re.compile(
+    r'<\w+ of RPC that terminated with:\n\tstatus = (\S+)\n\tdetails = (".*?")\n\tdebug_error_string = .*?\n>', re.S
+)
 
 
 class Where(NamedTuple):
@@ -164,10 +167,15 @@ class Recorder:
         return [(frame, line) for frame, line in frames if self.is_learners(frame.f_code)]
 
 
+def message_of(error: BaseException) -> str:
+    """Return an exception's text. gRPC's five lines about a failed call become its status and its details."""
+    return FAILED_RPC.sub(r"\1: \2", str(error))
+
+
 def text_of(error: BaseException) -> str:
     """Return the bounded text of an exception, without the stack of another process that it may quote."""
     try:
-        return masked(QUOTED_STACK.split(str(error), maxsplit=1)[0])[:MAX_TEXT_LENGTH]
+        return masked(QUOTED_STACK.split(message_of(error), maxsplit=1)[0])[:MAX_TEXT_LENGTH]
     except Exception:  # A learner's `__str__` can raise anything.
         return "<str() failed>"
 
