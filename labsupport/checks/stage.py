@@ -445,6 +445,9 @@ class Stage:
         done = progress()
         began_at = time.monotonic()
         worked_s = 0.0
+        has_rested = (
+            True  # This tells whether all of the actor's threads were blocked at some time in the grace period.
+        )
         self.run.scene.expired_wait = None
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
@@ -466,18 +469,21 @@ class Stage:
                 done = done_now
                 timer = self._progress_timer(actor, silence_s)
             timer.update()
+            has_rested = has_rested or actor.is_asleep
             if not timer.expired:
                 continue
             if self._was_suspended(actor) or self._round_trip_s() >= SLOW_SERVER_S:
                 timer = self._progress_timer(actor, silence_s)
             elif timer.grant_grace_period():
                 worked_s = actor.worked_s
+                has_rested = False
             else:
                 break
         actor.sync()
         if result := condition():
             return result
-        was_computing = actor.worked_s - worked_s > GRACE_PERIOD_S / 2
+        # On a busy machine, a thread other than the main one may get only a small part of the grace period.
+        was_computing = actor.worked_s - worked_s > (GRACE_PERIOD_S / 2 if has_rested else REACTION_CPU_S)
         ended_at = time.monotonic()
         # A fast loop has turned the recording of lines off, so only the process itself knows where it is.
         frames = actor._stack() if was_computing else ()
