@@ -445,6 +445,7 @@ class Stage:
         done = progress()
         began_at = time.monotonic()
         worked_s = 0.0
+        has_rested = True  # Whether all of the actor's threads were blocked at some time in the grace period.
         self.run.scene.expired_wait = None
         for _ in self.run.polls(LOOK_S):
             # Check whether the process has exited before evaluating `condition`. In the opposite order, a process that
@@ -460,25 +461,31 @@ class Stage:
             if exited or failed:
                 self._raise_child_ended(actor, timer)
             self._end_if_undecoded()
-            self._reject_if_flooding()
+            self._reject_if_flooding(actor)
 
             if (done_now := progress()) != done:
                 done = done_now
                 timer = self._progress_timer(actor, silence_s)
             timer.update()
+            has_rested = has_rested or actor.is_asleep
             if not timer.expired:
                 continue
             if self._was_suspended(actor) or self._round_trip_s() >= SLOW_SERVER_S:
                 timer = self._progress_timer(actor, silence_s)
             elif timer.grant_grace_period():
                 worked_s = actor.worked_s
+                has_rested = False
             else:
                 break
         actor.sync()
         if result := condition():
             return result
-        was_computing = actor.worked_s - worked_s > GRACE_PERIOD_S / 2
-        self.run.scene.expired_wait = Wait(actor, began_at, time.monotonic(), was_computing)
+        # On a busy machine, a thread other than the main one may get only a small part of the grace period.
+        was_computing = actor.worked_s - worked_s > (GRACE_PERIOD_S / 2 if has_rested else REACTION_CPU_S)
+        ended_at = time.monotonic()
+        # A fast loop has turned the recording of lines off, so only the process itself knows where it is.
+        frames = actor._stack() if was_computing else ()
+        self.run.scene.expired_wait = Wait(actor, began_at, ended_at, was_computing, frames)
         return None
 
     def until(self, condition: Callable[[], T], what: str, by: Child | None = None, *, requirement: Cited = "") -> T:
@@ -622,7 +629,7 @@ class Stage:
     def _progress_timer(self, actor: Child, silence_s: float) -> _ProgressTimer:
         return _ProgressTimer(self.wire, actor, self._names[actor], silence_s or self.silence_s)
 
-    def _reject_if_flooding(self) -> None:
+    def _reject_if_flooding(self, actor: Child) -> None:
         if self.wire.is_full:
             megabytes = self.wire.heard // 1_000_000
             self.run.reject(
@@ -631,6 +638,7 @@ class Stage:
                     f"your code transferred {megabytes} MB over its connections without finishing; look for an "
                     "endless loop"
                 ),
+                evidence=actor.where(),
             )
 
     def _raise_child_ended(self, actor: Child, timer: _ProgressTimer) -> NoReturn:

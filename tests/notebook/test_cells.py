@@ -128,3 +128,10 @@ def test_a_files_own_failed_import_is_not_taken_for_a_missing_name(tmp_path):
     (tmp_path / "mine.py").write_text("from math import HybridClock")
     verdict = cells.check_file("19.1", tmp_path / "mine.py").verdict
     assert "ImportError" in verdict.summary and "mine.py does not define" not in verdict.summary
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("T1", "T.1"), ("t.2", "T.2"), (12.1, "12.1")])
+def test_a_mistyped_id_gets_the_nearest_one_and_no_advice_to_call_another_function(typed, meant):
+    with pytest.raises(LearnerError, match=f'such as "{meant}"') as raised:
+        cells.hint(typed)
+    assert "check(" not in str(raised.value) and "00.1" not in str(raised.value)
