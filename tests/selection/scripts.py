@@ -39,6 +39,7 @@ TESTS_OF_SCRIPT = {
     "publish/site/lite/labextensions/labsupport-guide/guide.js": LITE,
     "publish/site/lite/labextensions/labsupport-storage/storage.js": LITE,
     "publish/site/lite/lesson_update.js": LITE,
+    "publish/site/lite/python_loader.js": (*LITE, "publish/site/test_lite_python.py"),
     "publish/site/twins.js": TWINS,
     "view/exported.js": _in_jupyterlab("export"),
     "view/keep_in_view.js": _in_jupyterlab("climb", "stop_and_advice", "walk", "workbench", "*challenges"),

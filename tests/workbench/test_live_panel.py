@@ -2,6 +2,7 @@
 
 import contextlib
 import random
+import random
 import re
 import socket
 import threading
@@ -128,6 +129,21 @@ def test_a_gap_interrupts_the_line():
     drawing = strips.drawing([["a"]], [(0, {"a": 1}), (1, {}), (2, {"a": 0}), (3, {"a": 1})], [], 4, "")
     [line] = re.findall(r'd="([^"]*)" stroke="#', drawing)
     assert re.sub(r"[\d. ]", "", line) == "MHMHVH"
+
+
+@pytest.mark.parametrize("layout", [strips.WIDE, strips.NARROW])
+def test_no_line_of_a_mark_crosses_a_label(layout):
+    generator = random.Random(0)
+    for _ in range(200):
+        marks = sorted((generator.uniform(0, 10), "x" * generator.randint(3, 30)) for _ in range(5))
+        drawing = strips.drawing([["a"]], [(0, {"a": 1})], marks, 10, "", layout)
+        labels = re.findall(r'<text x="([\d.]+)" y="(\d+)"[^>]*anchor="(\w+)">(x+)<', drawing)
+        assert labels
+        for edge, baseline, anchor, label in labels:
+            length = strips.LETTER_WIDTH * len(label)
+            left = float(edge) - length * (anchor == "end")
+            lines = re.findall(rf"M([\d.]+) {int(baseline) - 10}v", drawing)
+            assert [x for x in lines if left <= float(x) <= left + length] == []
 
 
 def test_a_mistake_in_a_reading_or_a_challenge_is_shown(server):

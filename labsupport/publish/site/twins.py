@@ -18,7 +18,7 @@ from html import escape
 from pathlib import Path
 from typing import Any
 
-from labsupport.publish.site import scenes
+from labsupport.publish.site import process_cards, scenes
 from labsupport.publish.site.reader import Frame, Reader, in_two_layouts
 from labsupport.sim.autoplay import next_choice
 from labsupport.sim.by_hand import ByHand
@@ -62,8 +62,14 @@ def install(lesson_number: str, played_source: str) -> None:
         is_played = shell.history_manager.input_hist_raw[-1].strip() == played_source.strip()
         return lesson_number if is_played else ""
 
+    cards = process_cards.ProcessCards(shell)
+
+    def asked(question: Choices) -> Bundle:
+        cards.complete()
+        return question_twin(question)
+
     formatter = shell.display_formatter.mimebundle_formatter
-    formatter.for_type(Choices, question_twin)
+    formatter.for_type(Choices, asked)
     formatter.for_type(Panel, lambda panel: panel_twin(panel, scene_name()))
     formatter.for_type(Performance, lambda performance: performance_twin(performance, scene_name()))
     formatter.for_type(ByHand, by_hand_twin)

@@ -14,16 +14,17 @@ MIN_WINDOW_S = 3.0
 # These sizes are in pixels.
 STRIP = 28
 MIN_PLOT = 56
-MARK_ROW = 11
 MARK_ROWS = 3
 LETTER_WIDTH = 6.2
+LABEL_GAP = 6
 
 Sample = tuple[float, Mapping[str, float]]
+Span = tuple[float, float]
 Stretch = tuple[float, float, float | None]  # A value, or None for a gap, follows its left and its right edge.
 
 
 class Layout(NamedTuple):
-    """The chart's width, the edges of its plots, and the height of a heading above each plot, in pixels.
+    """The chart's width, the edges of its plots, and the heights of a plot's heading and a row of marks, in pixels.
 
     Without a heading, a strip's name and values stand beside its plot.
     """
@@ -32,10 +33,11 @@ class Layout(NamedTuple):
     left: int
     right: int
     heading: int = 0
+    mark_row: int = 11
 
 
 WIDE = Layout(width=860, left=190, right=800)
-NARROW = Layout(width=320, left=2, right=318, heading=18)
+NARROW = Layout(width=320, left=2, right=318, heading=18, mark_row=15)
 
 
 def drawing(
@@ -59,18 +61,20 @@ def drawing(
         return [(x_of(at), x_of(end), value) for (at, value), end in zip(steps, ends, strict=False) if end > start_s]
 
     height = max(STRIP, MIN_PLOT // max(1, sum(map(len, groups))))
-    low = MARK_ROWS * MARK_ROW
+    low = MARK_ROWS * layout.mark_row
     colors = (color for color, _ in itertools.cycle(LOOKS))
     parts: list[str] = []
+    plots: list[Span] = []  # The top and the bottom of each plot. A mark's line skips the headings between them.
     for group in groups:
         lines = {name: stretches_of(name) for name in group}
         scale = [0, *(value for line in lines.values() for _, _, value in line if value is not None)]
         for name, stretches in lines.items():
             low += layout.heading + height
+            plots.append((low - height + (6 if layout.heading else 0), low))
             parts += _strip(name, stretches, scale, next(colors), low, height - 6, layout)
     parts.append(text(layout.left, low + 13, f"{start_s:.0f} s"))
     parts.append(text(layout.right, low + 13, f"{start_s + span_s:.0f} s", 'text-anchor="end"'))
-    parts += _marks([mark for mark in marks if mark[0] >= start_s], x_of, low, layout.width)
+    parts += _marks([mark for mark in marks if mark[0] >= start_s], x_of, plots, layout)
     return svg(layout.width, low + 16, said, parts, 'style="max-width:100%;height:auto"')
 
 
@@ -118,14 +122,37 @@ def _strip(
         yield text(layout.right + 5, middle, peak)
 
 
-def _marks(marks: Sequence[tuple[float, str]], x_of: Callable[[float], float], low: int, width: int) -> Iterator[str]:
-    """Yield a line for each mark, with its label to the left. Where labels would overlap, the newer ones are shown."""
-    free_until = [float(width)] * MARK_ROWS
+def _marks(
+    marks: Sequence[tuple[float, str]], x_of: Callable[[float], float], plots: Sequence[Span], layout: Layout
+) -> Iterator[str]:
+    """Yield a line for each mark, with its label beside it. Where labels would overlap, the newer ones are shown."""
+    rows: list[list[Span]] = [[] for _ in range(MARK_ROWS)]
+    lines = []
     for at_s, label in reversed(marks):
         x = x_of(at_s)
-        end = max(x, LETTER_WIDTH * len(label) + 10)  # A label that has no room on the left crosses its line.
-        row = next((row for row in range(MARK_ROWS) if end < free_until[row]), MARK_ROWS)
-        yield f'<path d="M{x} {row * MARK_ROW}V{low}" stroke="currentColor" stroke-dasharray="3 3" opacity=".7"/>'
+        left, right = span = _label_span(x, label, layout.width)
+        row = next((row for row, taken in enumerate(rows) if _is_free(span, taken, LABEL_GAP)), MARK_ROWS)
+        lines.append((x, row))
         if row < MARK_ROWS:
-            free_until[row] = end - LETTER_WIDTH * len(label) - 6
-            yield text(end - 3, row * MARK_ROW + 10, label, 'text-anchor="end"')
+            rows[row].append(span)
+            edge, anchor = (right, "end") if right < x else (left, "start")
+            yield text(edge, row * layout.mark_row + 10, label, f'text-anchor="{anchor}"')
+    for x, own_row in lines:
+        # A line leaves a gap where it would cross a label.
+        open_rows = [row for row in range(own_row, MARK_ROWS) if _is_free((x, x), rows[row], 0)]
+        path = "".join(f"M{x} {row * layout.mark_row}v{layout.mark_row}" for row in open_rows)
+        path += "".join(f"M{x} {top}V{bottom}" for top, bottom in plots)
+        yield f'<path d="{path}" stroke="currentColor" stroke-dasharray="3 3" opacity=".7"/>'
+
+
+def _label_span(x: float, label: str, width: int) -> Span:
+    """Return the edges of a label. It stands to the left of its line if it fits there, and otherwise to the right."""
+    length = LETTER_WIDTH * len(label)
+    if length + 3 <= x:
+        return x - 3 - length, x - 3
+    left = max(0.0, min(x + 3, width - length))
+    return left, left + length
+
+
+def _is_free(span: Span, taken: Sequence[Span], gap: float) -> bool:
+    return all(span[1] + gap < left or right + gap < span[0] for left, right in taken)

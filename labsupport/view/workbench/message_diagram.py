@@ -19,6 +19,7 @@ from labsupport.view.workbench.card import WorkbenchCard
 
 NO_MESSAGES = "No messages were seen."
 ONLY_ROUTINE = "Only routine messages were seen, such as handshakes and heartbeats."
+MAX_UNBROKEN_LETTERS = 16  # A longer word in a lane's name is broken, because it would widen all lanes.
 MARKERS = {
     EventKind.START: "▸ started",
     EventKind.KILL: "✗ killed",
@@ -114,8 +115,9 @@ def _lanes(events: Sequence[CaseEvent], first: str) -> list[str]:
 def _diagram(events: Sequence[CaseEvent], lanes: Sequence[str]) -> str:
     names = " ".join(f"<b>{escape(name)}</b>" for name in lanes)
     rows = "".join(_row(event, lanes) for event in events)
+    letters = min(max(map(len, " ".join(lanes).replace("-", "- ").split()), default=0), MAX_UNBROKEN_LETTERS)
     return (
-        f'<div class="lab-sequence" style="--lanes:{len(lanes) or 1}" tabindex="0" role="group" '
+        f'<div class="lab-sequence" style="--lanes:{len(lanes) or 1};--letters:{letters}" tabindex="0" role="group" '
         f'aria-label="Sequence diagram of the messages"><div class="lab-lanes">{names}</div><ol>{rows}</ol></div>'
     )
 

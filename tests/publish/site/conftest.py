@@ -13,6 +13,7 @@ import pathlib
 import subprocess
 import sys
 import threading
+from collections.abc import Callable
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
@@ -44,6 +45,7 @@ class Site:
         build: The finished command, with its `stdout` and `stderr`.
         url: The URL of the site's root, which ends with a slash.
         served: Each file that the server has sent, in order. A test may clear this list.
+        is_refused: A test may replace this function, which gets each request's path and may also delay the response.
     """
 
     folder: pathlib.Path
@@ -51,6 +53,7 @@ class Site:
     build: subprocess.CompletedProcess
     url: str = ""
     served: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    is_refused: Callable[[str], bool] = lambda path: False
 
 
 def _handler_for(site):
@@ -62,6 +65,9 @@ def _handler_for(site):
 
         def translate_path(self, path):
             return super().translate_path(path.removeprefix(SUB_PATH[:-1])) if path.startswith(SUB_PATH) else ""
+
+        def send_head(self):
+            return self.send_error(503) if site.is_refused(self.path) else super().send_head()
 
         def copyfile(self, source, output):
             site.served.append(pathlib.Path(getattr(source, "name", site.folder)))

@@ -20,6 +20,9 @@ REVEAL_EVERYTHING = """() => {
 LABEL_SIZES = """() => [...document.querySelectorAll("article svg text")]
     .filter(label => label.ownerSVGElement.checkVisibility())
     .map(label => parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a)"""
+BROKEN_NAMES = """() => [...document.querySelectorAll(".lab-lanes > b")]
+    .filter(name => /^\\w+$/.test(name.textContent) && name.offsetHeight > 2.5 * parseFloat(getComputedStyle(name).fontSize))
+    .map(name => name.textContent)"""
 CLIPPED_CODE = """() => [...document.querySelectorAll(".highlight pre")]
     .filter(code => !code.closest(".cell_output"))
     .filter(code => code.scrollWidth > code.clientWidth || code.getBoundingClientRect().right > innerWidth)
@@ -80,6 +83,14 @@ def test_a_prediction_survives_the_rewording_of_its_option(open_page):
     page.reload()
     expect(page.get_by_role("radio", name="exactly one, in every run")).to_be_checked()
     expect(page.locator(".tag_result-of-00-twice td").first).to_have_text("exactly one, in every run")
+
+
+def test_the_subscribers_show_the_cards_that_were_printed_before_the_prediction_and_no_others(open_page):
+    page = open_page("lessons/tour/3_publish_subscribe.html")
+    cards = page.locator(".lab-card:visible", has_text=re.compile("Process (billing|shipping)"))
+    expect(cards).to_have_text([re.compile(r"running\s*subscribed to \S+\s+\S+ Ada$")] * 2)
+    page.get_by_role("radio", name="Ken", exact=True).check()
+    expect(cards.filter(has_text="Ken")).to_have_count(2)
 
 
 def test_a_result_can_be_revealed_without_a_prediction(open_page):
@@ -157,6 +168,14 @@ def test_search_finds_an_exercise_by_its_id(open_page, query, heading):
     expect(page.locator("span.highlighted", has_text=re.compile("^t$", re.IGNORECASE))).to_have_count(0)
 
 
+def test_search_lists_a_section_once_and_leads_to_a_terms_definition(open_page):
+    results = search(open_page(""), "quorum")
+    expect(results.filter(has_text="Glossary").locator(".context")).to_contain_text("quorum: The minimum number")
+    section = results.locator(f'a[href*="{START}#"]:not([href*="#passage"])').first.inner_text().partition(" > ")[2]
+    assert section
+    expect(results.locator(f'a[href*="{START}#passage"] ~ .context')).not_to_contain_text(section)
+
+
 def test_a_number_that_is_also_an_exercises_id_hides_no_other_result(open_page):
     expect(search(open_page(""), "timeout 0.1").filter(has_text="Consensus with Raft").first).to_be_visible()
 
@@ -192,6 +211,7 @@ def test_a_recording_of_the_tour_ends_with_its_ticks_and_can_be_read_on_a_phone(
     for part in page.locator(".cell_output :is(.lab-box, svg[role=img]):visible").all():
         assert part.bounding_box()["x"] + part.bounding_box()["width"] <= width
     assert min(page.evaluate(LABEL_SIZES)) >= 10
+    assert page.evaluate(BROKEN_NAMES) == []
     assert page.evaluate("document.documentElement.scrollWidth") <= width
 
     page.set_viewport_size({"width": 1440, "height": 1000})

@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 import sys
+import threading
 import zipfile
 
 import nbformat
@@ -20,9 +21,15 @@ from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in
 from tests.view.walk import WINDOW, Learner
+from tests.waiting import until
 
 MAX_FIRST_LESSON_BYTES = 20_000_000
 START_TIMEOUT_MS = 600_000  # The kernel compiles IPython when it starts, which takes minutes on a very busy machine.
+NOT_LOADED = "Python could not be loaded"
+LESSON_00 = "lab/lab/index.html?path=00_start_here.ipynb"
+ITEMS_OUTSIDE_TOOLBAR = """toolbar => [...toolbar.children]
+    .filter(item => item.getBoundingClientRect().bottom > toolbar.getBoundingClientRect().bottom + 1)
+    .map(item => item.dataset.jpItemName)"""
 
 
 def open_lesson(open_page, number):
@@ -201,6 +208,83 @@ def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_fil
     assert page.locator(".jp-NotebookPanel").bounding_box()["width"] > 0.7 * width
     expect(page.locator('.jp-NotebookPanel-toolbar [data-jp-item-name="run"]')).to_be_visible()
     assert [url for url in missing if "/images/" in url] == []
+
+    notebook.write("x-00-2", "pass\n# " + "a long line " * 30)
+    notebook.show("x-00-2")
+    editor = page.locator(".jp-mod-active .cm-scroller")
+    expect(editor).to_contain_text("a long line")
+    assert editor.evaluate("editor => editor.scrollWidth > editor.clientWidth") == (width > 760)
+    toolbar = page.locator(".jp-NotebookPanel-toolbar")
+    expect(toolbar.locator('[data-jp-item-name="executionProgress"] > *')).to_be_in_viewport(ratio=1)
+    expect(page.get_by_role("menuitem", name="Help")).to_be_in_viewport(ratio=1)
+    for other_width in (width, 320, 800):
+        page.set_viewport_size({"width": other_width, "height": 844})
+        page.wait_for_function(f"{NOTEBOOK}.node.getBoundingClientRect().right <= innerWidth")
+        assert toolbar.evaluate(ITEMS_OUTSIDE_TOOLBAR) == []
+
+
+def test_a_reload_returns_to_where_the_learner_was_and_not_to_the_link(open_page):
+    page = open_page(f"{LESSON_00}&cell=x-00-1")
+    notebook = LiteNotebook(page, needs_kernel=False)
+    active = page.locator(".jp-Cell.jp-mod-active")
+    expect(active).to_contain_text("NotImplementedError")
+    expect(active).to_be_in_viewport()
+    active.locator(".cm-content").click()
+    # The learner reads on, and leaves the selected cell behind.
+    page.mouse.wheel(0, 3000)
+    expect(active).not_to_be_in_viewport()
+    ids = [cell["id"] for cell in notebook.cells()]
+    page.evaluate(f"() => {NOTEBOOK}.content.scrollToItem({ids.index('x-00-2')}, 'center')")
+    later = f"{NOTEBOOK}?.content?.widgets?.[{ids.index('x-00-2')}]?.node"
+    is_shown = f"{later}?.offsetHeight && {later}.getBoundingClientRect().bottom > 0"
+    is_shown += f" && {later}.getBoundingClientRect().top < innerHeight"
+    page.wait_for_function(is_shown)
+    page.evaluate("new Promise(resolve => requestAnimationFrame(resolve))")  # A frame delivers the scroll event.
+
+    page.reload()
+    notebook.wait_until_open()
+    page.wait_for_function(is_shown, polling=POLL_INTERVAL_MS)
+    assert page.evaluate(f"{NOTEBOOK}.content.activeCell.model.id") == "x-00-1"
+
+
+@pytest.mark.parametrize(
+    "file",
+    [
+        "pyodide.asm.wasm",
+        *(
+            pytest.param(file, marks=pytest.mark.long)
+            for file in ("/labsupport-\\d", "/anywidget-", "python_stdlib", "pyodide-lock", "/pyodide.mjs", "/piplite-")
+        ),
+        pytest.param("comlink.worker", marks=pytest.mark.long),
+    ],
+)
+def test_a_failed_download_of_python_is_reported(site, open_page, monkeypatch, file):
+    monkeypatch.setattr(site, "is_refused", lambda path: bool(re.search(file, path)))
+    expect(open_page(LESSON_00).get_by_text(NOT_LOADED)).to_be_visible(timeout=START_TIMEOUT_MS)
+
+
+@pytest.mark.long
+def test_a_slow_download_and_a_restart_during_it_are_no_failure(site, open_page, monkeypatch):
+    waiting, may_continue = [], threading.Event()
+
+    def is_refused(path):
+        if path.endswith(".wasm"):
+            waiting.append(path)
+            may_continue.wait()
+        return False
+
+    monkeypatch.setattr(site, "is_refused", is_refused)
+    try:
+        page = open_page(LESSON_00)
+        page.context.set_default_timeout(START_TIMEOUT_MS)
+        notebook = LiteNotebook(page, needs_kernel=False)
+        until(lambda: waiting, "the download to begin")
+        page.evaluate(f"() => {{ {NOTEBOOK}.sessionContext.restartKernel(); }}")
+        until(lambda: len(waiting) > 1 or not page.workers or page.wait_for_timeout(100), "the first kernel to end")
+    finally:
+        may_continue.set()
+    notebook.wait_until_ready()
+    expect(page.get_by_text(NOT_LOADED)).to_have_count(0)
 
 
 def test_a_site_of_some_lessons_leads_only_to_those(site):

@@ -94,7 +94,7 @@ def test_both_texts_are_recovered_after_two_tabs_have_edited_a_lesson(site, open
     wait_until_saved(newer.page, "newer answer")
     newer.page.close()
     page.keyboard.type("\n# older answer")
-    expect(page.get_by_text("your latest edits are not saved")).to_be_visible()
+    expect(page.get_by_text("your latest edits are not saved to it. Both texts are kept.")).to_be_visible()
 
     page.keyboard.press("Control+s")
     expect(page.get_by_role("button", name="Cancel")).to_be_focused()
@@ -116,8 +116,9 @@ def test_an_answer_is_recovered_after_an_upload_a_deletion_and_a_rename(site, op
     notebook = opened(open_page(LESSON))
     page = notebook.page
     type_into(notebook, "x-00-1", "\n# before the upload")
-    wait_until_saved(page, "before the upload")
-    notebook.command("application:close")
+    notebook.command("application:close")  # This saves the edit, and asks nothing.
+    expect(page.locator(".jp-NotebookPanel")).to_have_count(0)
+    assert "before the upload" in stored_text(page)
     with page.expect_file_chooser() as chooser:
         page.get_by_title("Upload Files").first.click()
     chooser.value.set_files(site.folder / "lab" / "files" / NAME)
@@ -131,6 +132,7 @@ def test_an_answer_is_recovered_after_an_upload_a_deletion_and_a_rename(site, op
     type_into(notebook, "x-00-2", "\n# before the deletion")
     wait_until_saved(page, "before the deletion")
     notebook.command("application:close")
+    expect(page.locator(".jp-NotebookPanel")).to_have_count(0)
     page.evaluate(f"{CONTENTS}.delete('{NAME}')")
     page.evaluate(f"{CONTENTS}.rename('{NAME}', 'mine.ipynb')")
     # A folder of the same name has nothing to do with the notebook's versions.

@@ -123,6 +123,42 @@ def test_recording_a_simulation_leaves_it_at_its_step(cells):
     assert cells["after-by-hand"].outputs[0].data["text/plain"] == "1"
 
 
+def test_an_output_above_a_prediction_shows_all_that_came_before_it_and_nothing_later(course, tmp_path):
+    start = (
+        "import pathlib, time\n"
+        "from labsupport import clean_up, predict, saw, spawn\n"
+        f"folder = pathlib.Path({str(tmp_path)!r})\n"
+        "def echo():\n"
+        "    for word in ('Ada', 'Ken'):\n"
+        "        while not (folder / word).exists():\n"
+        "            time.sleep(0.01)\n"
+        "        print(word, flush=True)\n"
+        "    time.sleep(600)\n"
+        "process = spawn(echo)\n"
+        "chart, constant = display('empty', display_id=True), display('constant', display_id=True)"
+    )
+    course.write(
+        {
+            "start": start,
+            "before": "(folder / 'Ada').touch()\nwhile 'Ada' not in process.output: time.sleep(0.01)\nchart.update(1)",
+            "predict": "predict('first', 'Who is next?', ['Ken', 'Grace'])",
+            "experiment": "(folder / 'Ken').touch()\nprocess.expect('Ken')\nchart.update(2)",
+            "more": "chart.update(3)\nconstant.update('constant')",
+            "saw": "saw('first', 'Ken')",
+            "second": "predict('second', 'And then?', ['Ken', 'Grace'])",
+            "second-saw": "chart.update(4)\nsaw('second', 'Ken')",
+            "end": "clean_up()",
+        }
+    )
+    recorded = course.record()
+    del recorded["title"]
+    shown = {name: [output.data["text/plain"] for output in cell.outputs] for name, cell in recorded.items()}
+    assert shown["start"] == ["Process echo: running\n  Ada", "1", "'constant'"]
+    assert shown["experiment"] == ["Process echo: running\n  Ada\n  Ken", "3"]
+    assert shown["before"] == shown["more"] == shown["end"] == []
+    assert len(shown["predict"]) == len(shown["second"]) == len(shown["second-saw"]) == 1
+
+
 def test_only_a_change_of_code_or_a_damaged_cache_reruns_the_lesson(course):
     code = "import uuid; print(uuid.uuid4())"
     course.write({"random": code})

@@ -218,7 +218,7 @@ def test_two_tabs_conflict_only_over_different_text_and_a_dialog_in_one_lets_the
         page.evaluate("text => new BroadcastChannel('edits').postMessage(text)", text)
         for tab in (page, other):
             Learner(tab, "tabs").wait(f"window.done === '{text}' || document.querySelector('.jp-Dialog')")
-            assert tab.locator(".jp-Dialog").count() == tab.get_by_text("has changed on disk").count() == 0
+            assert tab.locator(".jp-Dialog").count() == tab.get_by_text("Another tab or program").count() == 0
         assert text in desk.file.read_text()
 
     def hash_after_save(tab):
@@ -254,7 +254,7 @@ def test_without_locks_the_page_saves_over_its_present_or_last_saved_text_but_no
         change_both(lambda cells: cells[9].update(source="# equal", execution_count=777), text)
         until(lambda: '"execution_count": 777' not in desk.file.read_text(), "the page's save")
         desk.wait_until_saved(text)
-    warning = desk.page.get_by_text("has changed on disk")
+    warning = desk.page.get_by_text("Another tab or program")
     expect(warning).to_have_count(0)
 
     change_both(lambda cells: cells[0].update(attachments={"new.png": {"image/png": "AAAA"}}), "# beside a picture")
@@ -315,7 +315,8 @@ def test_without_a_place_for_copies_the_page_still_saves_but_asks_before_it_relo
     desk.wait_until_saved("the only copy")
     desk.file.write_bytes(desk.original)
     desk.come_back()
-    desk.sees("no-copy", desk.page.get_by_text("has changed on disk."))
+    desk.sees("no-copy", desk.page.get_by_text("Another tab or program"))
+    expect(desk.page.get_by_text("Both texts are kept")).to_have_count(0)
     desk.choose("Overwrite")
     desk.wait_until_saved("the only copy")
 

@@ -14,9 +14,8 @@ import nbformat
 from labsupport.checks.exercise import Lesson
 from labsupport.publish.site.book import wording
 from labsupport.publish.site.book.scripts import SharedScripts
+from labsupport.publish.site.predictions import PREDICT, SAW
 
-PREDICT = re.compile(r"""^predict\(\s*["']([\w-]+)["']""", re.MULTILINE)
-SAW = re.compile(r"""^\s*saw\(\s*["']([\w-]+)["']""", re.MULTILINE)
 RECORDING_KIND = re.compile(r'<div class="lab-recording" data-kind="(\w+)"')
 STYLE_ELEMENT = re.compile(r"<style>.*?</style>", re.DOTALL)
 CELL_SETTINGS = {

@@ -29,6 +29,7 @@ SHA256 = "d78ac549b28a2a58600cd06f44e017024151775f8c6b2d73fab1475400d38ea2"
 LOCK_FILE = "pyodide-lock.json"
 INTERPRETER_FILES = ("pyodide.js", "pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", LOCK_FILE)
 PACKAGES = Path(__file__).with_name("packages.txt")
+LOADER = Path(__file__).with_name("python_loader.js")
 TARGET = ("--python-version", "3.14", "--python-platform", "wasm32-pyodide2024")
 # Python compiles a module in a zip file twice: once to find its file name, and once to run it. Pyodide's standard
 # library is such a file. Python runs this module first, so the second step reuses the result of the first.
@@ -51,6 +52,9 @@ def write(folder: Path, cache: Path) -> None:
             member = archive.extractfile(f"package/{name}")
             assert member is not None
             (folder / name).write_bytes(member.read())
+    # JupyterLite looks for this name, so the loader takes it.
+    (folder / "pyodide.mjs").rename(folder / "pyodide.original.mjs")
+    shutil.copyfile(LOADER, folder / "pyodide.mjs")
     with zipfile.ZipFile(folder / "python_stdlib.zip", "a") as library:
         library.writestr(zipfile.ZipInfo("sitecustomize.py", ZIP_EPOCH), SITE_CUSTOMIZE)
     for distribution in importlib.metadata.distributions(path=[str(installed(PACKAGES, cache, TARGET))]):

@@ -8,6 +8,7 @@
   const POLL_INTERVAL_MS = 500;
   const TURN_TIMEOUT_MS = 5000;
   let watchCount = 0;
+  const saveRequests = new WeakMap(); // For each open notebook's context, this has the function that saves it if it may.
 
   // Jupyter writes the omitted metadata by itself, when a kernel starts or a cell is run or folded.
   const editedInNotebook = ({ kernelspec, language_info, widgets, ...edited }) => edited;
@@ -146,10 +147,11 @@
         if (context.contentsModel.writable && needsSave()) await save();
       } else if (!(await follow(version))) {
         const actions = [{ label: "Choose a version", commandId: chooseVersion }];
-        const consequence = isEdited() ? ", so your latest edits are not saved" : "";
-        const message = `${context.contentsModel.name} has changed on disk${consequence}.`;
-        warning ??= await notify("warning", message, { autoClose: false, actions });
-        await keepVersion(); // The learner may close the page without choosing.
+        const consequence = isEdited() ? ", so your latest edits are not saved to it" : "";
+        const copy = await keepVersion(); // The learner may close the page without choosing.
+        const comfort = copy ? " Both texts are kept." : "";
+        const message = `Another tab or program changed ${context.contentsModel.name}${consequence}.${comfort}`;
+        if (!context.isDisposed) warning ??= await notify("warning", message, { autoClose: false, actions });
       }
     }
 
@@ -169,6 +171,7 @@
 
     // The server may have stopped, or the file may be gone. The next edit or run tries again.
     const request = () => enqueue(synchronize).catch(() => {});
+    saveRequests.set(context, request);
     const polled = () => text() + runs() + settings();
     let previous = polled();
     let isPending = false;
@@ -208,9 +211,19 @@
     };
   }
 
+  // JupyterLab would ask whether to save an edit that is about to be saved anyway.
+  function saveBeforeClosing(panel, context) {
+    const close = panel.close.bind(panel);
+    panel.close = async () => {
+      if (context.model.dirty) await saveRequests.get(context)?.();
+      if (!panel.isDisposed) close();
+    };
+  }
+
   function activate(app) {
     saveBeforeExports(app);
-    function createNew(_, context) {
+    function createNew(panel, context) {
+      saveBeforeClosing(panel, context);
       if (!context.isReady) context.ready.then(() => watch(app, context)); // A second view needs no second watch.
     }
     app.docRegistry.addWidgetExtension("Notebook", { createNew });

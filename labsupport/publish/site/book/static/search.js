@@ -6,6 +6,7 @@
   const PREVIEW_LENGTH = 240;
   const HIGHLIGHTED_KEY = "sphinx_highlight_terms";
   const HEADING = "h1, h2, h3, h4";
+  let listedSections = new Set(); // These sections are results of their own, so their page's result leads elsewhere.
 
   // Outputs and diagrams have no passages. Sphinx's highlighting would damage their drawings and style sheets.
   function passagesOf(page) {
@@ -27,11 +28,18 @@
     }));
   }
 
-  // Return the index of the first passage with the most search terms. Among those, a heading comes first.
+  // In the glossary, a term's definition follows a cell that has only the term.
+  const isTerm = (passage, patterns) =>
+    passage.matches("td:first-child > p") &&
+    passage.textContent.match(/[a-z]+/gi)?.every(word => patterns.some(pattern => pattern.test(word)));
+  const isTitle = (passage, patterns) => passage.matches(HEADING) || isTerm(passage, patterns);
+
+  // Return the index of the first passage with the most search terms. Among those, a heading or a term comes first.
   function bestPassage(passages, patterns) {
     const scores = passages.map(passage => {
       const count = patterns.filter(pattern => pattern.test(passage.textContent)).length;
-      return count && count + (passage.matches(HEADING) ? 0.5 : 0);
+      if (count && listedSections.has(`#${passage.closest("section")?.id}`)) return passage.matches(HEADING) ? 0.1 : 0.2;
+      return count && count + (isTitle(passage, patterns) ? 0.5 : 0);
     });
     return scores.indexOf(Math.max(...scores));
   }
@@ -43,7 +51,7 @@
     const patterns = beginningsOf(stems).map(beginning => new RegExp(`(?<![a-z])${beginning}`, "i"));
     const index = bestPassage(passages, patterns);
     // A heading says too little by itself.
-    const shown = passages.slice(index, index + (passages[index].matches(HEADING) ? 2 : 1));
+    const shown = passages.slice(index, index + (isTitle(passages[index], patterns) ? 2 : 1));
     const text = shown.map(passage => passage.textContent).join(": ");
     const positions = patterns.map(pattern => text.search(pattern)).filter(position => position >= 0);
     const start = positions.length ? Math.max(0, Math.min(...positions) - PREVIEW_LENGTH / 2) : 0;
@@ -71,7 +79,9 @@
     Search._performSearch = (query, ...terms) => {
       const id = query.match(EXERCISE_ID)?.[0].toLowerCase().replace(/^\d\./, "0$&") ?? "";
       // The number may also be a version or a duration. Sphinx shows the last result first.
-      return [..._performSearch(query, ...terms), ...exercisesWith(id)];
+      const results = [..._performSearch(query, ...terms), ...exercisesWith(id)];
+      listedSections = new Set(results.map(([, , anchor]) => anchor));
+      return results;
     };
     Search.makeSearchSummary = (html, stems, anchor) => {
       return anchor ? makeSearchSummary(html, stems, anchor) : previewOfPassage(html, stems);

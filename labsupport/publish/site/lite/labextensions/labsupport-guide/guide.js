@@ -1,5 +1,5 @@
 // A JupyterLite extension that connects the browser edition to the book, prepares a notebook for a reader who returns or
-// uses a phone, and explains what cannot work here: the stop button and reloaded widgets.
+// uses a phone, and explains what cannot work here: the stop button, reloaded widgets, and a Python that has not loaded.
 (() => {
   const NAME = "labsupport-guide";
   const POLL_INTERVAL_MS = 200;
@@ -10,12 +10,23 @@
   const ENDED =
     "<p><b>This view is no longer live.</b> To use it again, run the cells from the first code cell of this sitting " +
     "down to this one.</p>";
+  const NOT_LOADED = "Python could not be loaded, probably because a download failed. Check your connection, and reload.";
   const NARROW = matchMedia("(max-width: 760px)"); // Below this width, JupyterLab lays out its cells for a phone.
+  const IN_MENUS = ["cut", "copy", "paste", "kernelName"]; // A phone's toolbar has no room for these items.
   const NARROW_STYLE = `@media ${NARROW.media} {
     .jp-Notebook .jp-RenderedHTMLCommon { padding-right: 0; }
     .jp-Notebook .jp-RenderedHTMLCommon blockquote { margin-inline: 0; padding-right: 0; }
     .jp-Notebook .jp-RenderedHTMLCommon :is(ul, ol) { padding-left: 1.5em; }
+    .jp-Notebook .cm-editor .cm-content { flex-shrink: 1; white-space: break-spaces; overflow-wrap: anywhere; }
+    .jp-Notebook .jp-WindowedPanel-outer { padding-inline: 0; }
+    .jp-NotebookPanel-toolbar > :is(${IN_MENUS.map((name) => `[data-jp-item-name="${name}"]`)}) { display: none; }
+    #jp-MainMenu .lm-MenuBar-item { padding-inline: 4px; }
+    .jp-SideBar.jp-mod-right.lm-TabBar { min-width: 0; max-width: 0; border: 0; }
   }`;
+  const TOOLBAR_STYLE = `
+    .jp-NotebookPanel-toolbar { overflow: auto hidden; scrollbar-width: none; }
+    .jp-NotebookPanel-toolbar::part(positioning-region) { flex-wrap: nowrap; }
+    .jp-NotebookPanel-toolbar > .jp-Toolbar-responsive-opener { display: none; }`;
   // This is read at once, because JupyterLite rewrites the URL when it opens a notebook.
   const query = new URLSearchParams(location.search);
   let sharedModules;
@@ -45,37 +56,81 @@
     app.commands.execute("apputils:notify", { type: "info", message, options: { autoClose: 30_000 } });
   }
 
-  async function showLinkedCell(app) {
-    await until(() => app.shell.currentWidget?.context?.path === query.get("path"));
-    const panel = app.shell.currentWidget;
-    await panel.revealed;
-    const index = [...panel.model.cells].findIndex((cell) => cell.id === query.get("cell"));
-    if (index >= 0) {
-      panel.content.activeCellIndex = index;
-      notify(app, "Your work is saved only in this browser.");
-      await keepInView(panel.content, index);
-    }
+  // A place has the ID of the cell at the top of the window, the pixels of it that are scrolled out of view, and the ID of
+  // the selected cell. Each of the browser's tabs has its own places, which last until the notebook is closed.
+  const placeKey = (path) => `place:${location.pathname}:${path}`;
+  const storePlace = (path, place) => sessionStorage.setItem(placeKey(path), JSON.stringify(place));
+
+  // The address keeps its cell after a reload, by which time the learner has moved on.
+  function followLinkToCell(app) {
+    const cell = query.get("cell");
+    if (!cell || performance.getEntriesByType("navigation")[0]?.type !== "navigate") return;
+    storePlace(query.get("path"), { top: cell, offset: 0, selected: cell });
+    app.restored.then(() => notify(app, "Your work is saved only in this browser."));
   }
 
-  // The cells above grow as JupyterLite renders them, so hold the cell in place until the learner takes over.
-  async function keepInView(notebook, index) {
+  async function keepPlace(panel) {
+    const { content: notebook, context } = panel;
+    await panel.revealed;
+    await until(() => notebook.isVisible || notebook.isDisposed);
+    if (notebook.isDisposed) return;
+    context.disposed.connect(() => sessionStorage.removeItem(placeKey(context.path)));
+    const place = JSON.parse(sessionStorage.getItem(placeKey(context.path)));
+    if (place) await returnTo(notebook, place);
+    if (notebook.isDisposed) return;
+    function store() {
+      if (!notebook.isVisible) return;
+      const edge = notebook.outerNode.getBoundingClientRect().top;
+      const top = notebook.widgets.find(({ node }) => node.offsetHeight && node.getBoundingClientRect().bottom > edge);
+      if (!top) return;
+      const offset = edge - top.node.getBoundingClientRect().top;
+      storePlace(context.path, { top: top.model.id, offset, selected: notebook.activeCell?.model.id });
+    }
+    notebook.outerNode.addEventListener("scroll", store, { passive: true });
+    notebook.activeCellChanged.connect(store);
+  }
+
+  // The cells above grow as JupyterLite renders them, so hold the place until the learner takes over.
+  async function returnTo(notebook, { top, offset, selected }) {
+    const cellWith = (id) => notebook.widgets.find((cell) => cell.model?.id === id);
+    if (cellWith(selected)) notebook.activeCellIndex = notebook.widgets.indexOf(cellWith(selected));
+    const { activeCellIndex } = notebook;
     let hasActed = false;
     for (const type of ["pointerdown", "wheel", "keydown"]) {
       document.addEventListener(type, () => (hasActed = true), { capture: true, once: true });
     }
     const deadline = Date.now() + SETTLING_MS;
     await until(() => {
-      if (hasActed || notebook.isDisposed || notebook.activeCellIndex !== index) {
+      if (hasActed || notebook.isDisposed || notebook.activeCellIndex !== activeCellIndex || !cellWith(top)) {
         return true;
       }
-      const { node } = notebook.activeCell;
+      const { node } = cellWith(top);
       if (node.offsetParent) {
-        node.scrollIntoView({ block: "start" });
+        const shift = node.getBoundingClientRect().top - notebook.outerNode.getBoundingClientRect().top;
+        notebook.outerNode.scrollTop += shift + Math.min(offset, node.offsetHeight);
       } else {
-        notebook.scrollToItem(index, "start").catch(() => {}); // A later request cancels this one.
+        // A later request cancels this one.
+        notebook.scrollToItem(notebook.widgets.indexOf(cellWith(top)), "start").catch(() => {});
       }
       return Date.now() > deadline;
     });
+  }
+
+  // A kernel that fails to load never replies, so its cells would wait forever. A slow one has not failed.
+  function reportFailedKernels(app, kernels) {
+    let notice;
+    app.commands.addCommand("labsupport:reload-page", { execute: () => location.reload() });
+    async function watch(kernel) {
+      // The kernel does not notice that its worker's own script is missing, and has no public way to the worker.
+      const lostWorker = new Promise((_, reject) => kernel._worker?.addEventListener("error", reject));
+      const hasLoaded = await Promise.race([kernel.ready, lostWorker]).then(() => true, () => false);
+      if (kernel.isDisposed) return; // A restart ends a kernel that is still loading.
+      const earlier = notice;
+      const options = { autoClose: false, actions: [{ label: "Reload", commandId: "labsupport:reload-page" }] };
+      notice = !hasLoaded && app.commands.execute("apputils:notify", { type: "error", message: NOT_LOADED, options });
+      if (earlier) app.commands.execute("apputils:dismiss-notification", { id: await earlier });
+    }
+    kernels.changed.connect((_, { type, newValue }) => type === "add" && watch(newValue));
   }
 
   // No kernel survives a reload, and each tab has its own. JupyterLite shows "Loading widget..." for another kernel's widget.
@@ -102,6 +157,8 @@
     // A learner who returns has their outputs, but an empty kernel, as if a link had led them into the lesson.
     await until(() => panel.isAttached || panel.isDisposed);
     app.commands.execute("labsupport:resume", { id: panel.id });
+    await app.restored;
+    keepPlace(panel);
   }
 
   // A dialog may open while the learner presses Shift+Enter for one cell after another.
@@ -129,21 +186,20 @@
     };
   }
 
-  // A toolbar ignores a resize that comes within half a second of another, as when the file browser closes. Its buttons
-  // would then stay in a menu. It never ignores being shown.
-  function refitAfterEachResize({ toolbar, disposed }) {
-    const observer = new ResizeObserver(() => toolbar.isVisible && toolbar.onAfterShow());
-    observer.observe(toolbar.node);
-    disposed.connect(() => observer.disconnect());
+  // JupyterLab moves the items that do not fit into a menu, but measures some before they are drawn, and misses a quick
+  // second resize. So the toolbar keeps all its items in one row, which scrolls if it must. There is no public way.
+  function keepToolbarInOneRow({ toolbar }) {
+    toolbar._onResize = async () => {};
   }
 
   // A phone has no room for both the file browser and a document.
   function makeRoomForDocuments(app) {
-    document.head.append(Object.assign(document.createElement("style"), { textContent: NARROW_STYLE }));
+    document.head.append(Object.assign(document.createElement("style"), { textContent: TOOLBAR_STYLE + NARROW_STYLE }));
     function makeRoom() {
       if (NARROW.matches && app.shell.currentWidget?.context) app.shell.collapseLeft();
     }
-    app.docRegistry.addWidgetExtension("Notebook", { createNew: refitAfterEachResize });
+    app.docRegistry.addWidgetExtension("Notebook", { createNew: keepToolbarInOneRow });
+    NARROW.addEventListener("change", () => app.shell.fit());
     app.shell.currentChanged.connect(makeRoom);
     app.restored.then(makeRoom);
     // JupyterLite opens the file browser once more, to show the file that the page's address names.
@@ -164,7 +220,9 @@
       }
     });
     makeRoomForDocuments(app);
-    if (query.has("cell")) app.restored.then(() => showLinkedCell(app));
+    followLinkToCell(app);
+    const { IKernelClient } = await importShared("@jupyterlite/services");
+    reportFailedKernels(app, await app.resolveRequiredService(IKernelClient));
     const { Dialog } = await importShared("@jupyterlab/apputils");
     focusCancelInWarnings(Dialog);
     const { IMarkdownParser } = await importShared("@jupyterlab/rendermime");
