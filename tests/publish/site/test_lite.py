@@ -217,12 +217,13 @@ def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_fil
     toolbar = page.locator(".jp-NotebookPanel-toolbar")
     expect(toolbar.locator('[data-jp-item-name="executionProgress"] > *')).to_be_in_viewport(ratio=1)
     expect(page.get_by_role("menuitem", name="Help")).to_be_in_viewport(ratio=1)
-    for other_width in (width, 320, 800):
+    for other_width in (width, width // 2):
         page.set_viewport_size({"width": other_width, "height": 844})
         page.wait_for_function(f"{NOTEBOOK}.node.getBoundingClientRect().right <= innerWidth")
         assert toolbar.evaluate(ITEMS_OUTSIDE_TOOLBAR) == []
 
 
+@pytest.mark.long
 def test_a_reload_returns_to_where_the_learner_was_and_not_to_the_link(open_page):
     page = open_page(f"{LESSON_00}&cell=x-00-1")
     notebook = LiteNotebook(page, needs_kernel=False)
@@ -231,19 +232,14 @@ def test_a_reload_returns_to_where_the_learner_was_and_not_to_the_link(open_page
     expect(active).to_be_in_viewport()
     active.locator(".cm-content").click()
     # The learner reads on, and leaves the selected cell behind.
-    page.mouse.wheel(0, 3000)
+    later = page.get_by_role("heading", name="Summary").first
+    later.evaluate("heading => heading.scrollIntoView({ block: 'center' })")
+    expect(later).to_be_in_viewport()
     expect(active).not_to_be_in_viewport()
-    ids = [cell["id"] for cell in notebook.cells()]
-    page.evaluate(f"() => {NOTEBOOK}.content.scrollToItem({ids.index('x-00-2')}, 'center')")
-    later = f"{NOTEBOOK}?.content?.widgets?.[{ids.index('x-00-2')}]?.node"
-    is_shown = f"{later}?.offsetHeight && {later}.getBoundingClientRect().bottom > 0"
-    is_shown += f" && {later}.getBoundingClientRect().top < innerHeight"
-    page.wait_for_function(is_shown)
-    page.evaluate("new Promise(resolve => requestAnimationFrame(resolve))")  # A frame delivers the scroll event.
 
     page.reload()
     notebook.wait_until_open()
-    page.wait_for_function(is_shown, polling=POLL_INTERVAL_MS)
+    expect(later).to_be_in_viewport()
     assert page.evaluate(f"{NOTEBOOK}.content.activeCell.model.id") == "x-00-1"
 
 

@@ -21,7 +21,7 @@
     .jp-Notebook .jp-WindowedPanel-outer { padding-inline: 0; }
     .jp-NotebookPanel-toolbar > :is(${IN_MENUS.map((name) => `[data-jp-item-name="${name}"]`)}) { display: none; }
     #jp-MainMenu .lm-MenuBar-item { padding-inline: 4px; }
-    .jp-SideBar.jp-mod-right.lm-TabBar { min-width: 0; max-width: 0; border: 0; }
+    .jp-SideBar.jp-mod-right.lm-TabBar { min-width: 1px; max-width: 1px; visibility: hidden; } /* 0 means no limit. */
   }`;
   const TOOLBAR_STYLE = `
     .jp-NotebookPanel-toolbar { overflow: auto hidden; scrollbar-width: none; }
