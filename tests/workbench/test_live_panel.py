@@ -2,7 +2,6 @@
 
 import contextlib
 import random
-import random
 import re
 import socket
 import threading

@@ -21,7 +21,8 @@ LABEL_SIZES = """() => [...document.querySelectorAll("article svg text")]
     .filter(label => label.ownerSVGElement.checkVisibility())
     .map(label => parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a)"""
 BROKEN_NAMES = """() => [...document.querySelectorAll(".lab-lanes > b")]
-    .filter(name => /^\\w+$/.test(name.textContent) && name.offsetHeight > 2.5 * parseFloat(getComputedStyle(name).fontSize))
+    .filter(name => /^\\w+$/.test(name.textContent))
+    .filter(name => name.offsetHeight > 2.5 * parseFloat(getComputedStyle(name).fontSize))
     .map(name => name.textContent)"""
 CLIPPED_CODE = """() => [...document.querySelectorAll(".highlight pre")]
     .filter(code => !code.closest(".cell_output"))
