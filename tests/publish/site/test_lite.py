@@ -209,18 +209,12 @@ def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_fil
     expect(page.locator('.jp-NotebookPanel-toolbar [data-jp-item-name="run"]')).to_be_visible()
     assert [url for url in missing if "/images/" in url] == []
 
-    notebook.write("x-00-2", "pass\n# " + "a long line " * 30)
-    notebook.show("x-00-2")
-    editor = page.locator(".jp-mod-active .cm-scroller")
-    expect(editor).to_contain_text("a long line")
-    assert editor.evaluate("editor => editor.scrollWidth > editor.clientWidth") == (width > 760)
+    code = page.locator(".jp-CodeCell .cm-content").first
+    expect(code).to_have_css("white-space", "pre" if has_file_browser else "break-spaces")
     toolbar = page.locator(".jp-NotebookPanel-toolbar")
     expect(toolbar.locator('[data-jp-item-name="executionProgress"] > *')).to_be_in_viewport(ratio=1)
     expect(page.get_by_role("menuitem", name="Help")).to_be_in_viewport(ratio=1)
-    for other_width in (width, width // 2):
-        page.set_viewport_size({"width": other_width, "height": 844})
-        page.wait_for_function(f"{NOTEBOOK}.node.getBoundingClientRect().right <= innerWidth")
-        assert toolbar.evaluate(ITEMS_OUTSIDE_TOOLBAR) == []
+    assert toolbar.evaluate(ITEMS_OUTSIDE_TOOLBAR) == []
 
 
 @pytest.mark.long

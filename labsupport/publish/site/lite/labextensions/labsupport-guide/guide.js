@@ -199,7 +199,10 @@
       if (NARROW.matches && app.shell.currentWidget?.context) app.shell.collapseLeft();
     }
     app.docRegistry.addWidgetExtension("Notebook", { createNew: keepToolbarInOneRow });
-    NARROW.addEventListener("change", () => app.shell.fit());
+    NARROW.addEventListener("change", () => {
+      for (const area of app.shell.children()) area.fit(); // The layout reads the side bar's width only on request.
+      makeRoom();
+    });
     app.shell.currentChanged.connect(makeRoom);
     app.restored.then(makeRoom);
     // JupyterLite opens the file browser once more, to show the file that the page's address names.
