@@ -12,10 +12,9 @@ from pathlib import Path
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.grading.assembly import notebooks
+from labsupport.grading.assembly.linked_pictures import MAX_PICTURE_BYTES, PICTURE_TYPES
 from labsupport.publish import conversion, edition, references
 
-PICTURE_TYPES = (".png", ".jpg", ".jpeg", ".gif", ".svg", ".webp", ".avif", ".bmp", ".heic", ".tif", ".tiff")
-MAX_PICTURE_BYTES = 20_000_000  # This is the limit for all pictures of one submission together.
 NO_FILE = ("http:", "https:", "//", "data:", "attachment:")  # Such an address is on the web, or inside the notebook.
 
 

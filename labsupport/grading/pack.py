@@ -31,6 +31,7 @@ from labsupport.grading import linked_files, renamed
 from labsupport.grading.assembly import notebooks
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.intake import advice, linking
+from labsupport.grading.intake.archives import PACK_SIGNATURE
 from labsupport.grading.intake.backed_up import OWN_VERSIONS
 from labsupport.grading.intake.contents import FileContents, FileRequest
 from labsupport.grading.intake.names import printable
@@ -40,7 +41,6 @@ from labsupport.lessons import catalogue, route
 from labsupport.publish import conversion, edition, workshop
 from labsupport.questions.question import BY_HAND, Question
 
-SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that the command may replace.
 MAX_NAME_LENGTH = 120
 LESSON_NAME = re.compile(rf"\d\d?|{catalogue.TOUR_NAME}")
 TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
@@ -261,7 +261,7 @@ def _require_replaceable(target: Path) -> None:
             f"{target} is not a zip file in an existing folder.", do="pass a name such as --out work.zip"
         )
     with disk_errors_explained("writing the submission", target):
-        if target.exists() and not target.read_bytes().endswith(SIGNATURE):
+        if target.exists() and not target.read_bytes().endswith(PACK_SIGNATURE):
             raise LearnerError(f"{target} exists, and `pack` did not write it.", do="choose another name with --out")
 
 
@@ -278,7 +278,7 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
     """Return a zip file whose bytes depend only on `files`, so that packing the same work twice changes nothing."""
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
-        archive.comment = SIGNATURE
+        archive.comment = PACK_SIGNATURE
         for name, data in files.items():
             archive.writestr(zipfile.ZipInfo(name, edition.ZIP_EPOCH), data, zipfile.ZIP_DEFLATED)
     return buffer.getvalue()

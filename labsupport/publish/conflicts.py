@@ -13,6 +13,9 @@ from labsupport.errors import LearnerError
 from labsupport.publish import conversion
 
 HEADING = "**Another version of the cell above.**"
+# `update` also puts a note beside an answer whose starter has changed. The grader must not take it for the learner's.
+CORRECTION = "**The starter code of this exercise has changed.** Your answer was left as it is, so copy what you need."
+UNEDITED_CORRECTION = re.compile(rf"{re.escape(CORRECTION)}\s+(`{{3,}})diff\n(?:(?!\1).)*\1\s*", re.DOTALL)
 GIT_MARKERS = re.compile(r"^<{7} .*^>{7} ", re.MULTILINE | re.DOTALL)
 
 

@@ -14,9 +14,10 @@ import json
 from collections.abc import Iterable
 
 from labsupport import statements
+from labsupport.publish import conflicts
 from labsupport.publish.versions import cell_digest, source_of
 
-HEADING = "**The starter code of this exercise has changed.** Your answer was left as it is, so copy what you need."
+HEADING = conflicts.CORRECTION
 
 
 def starters_in(notebooks: Iterable[bytes]) -> dict[str, str]:

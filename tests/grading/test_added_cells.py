@@ -1,5 +1,6 @@
 """Every word that a learner types is shown beside each written answer, and nothing else is. All are model-written."""
 
+import base64
 import json
 import random
 
@@ -8,12 +9,16 @@ from markupsafe import Markup
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_raw_cell
 
 from labsupport.checks.exercise import Lesson
+from labsupport.grading import pack
 from labsupport.grading.assembly import added_cells, notebooks, written
 from labsupport.grading.assembly.assemble import Pristine
 from labsupport.grading.assembly.written_cells import Shrinker
+from labsupport.grading.intake.contents import FileRequest
+from labsupport.grading.intake.reader import Reader
 from labsupport.grading.reports import pages
 from labsupport.lessons import catalogue
 from labsupport.publish.conversion import TEXT_STUB, WRITTEN_ANSWER
+from labsupport.workspace import merge
 from tests.grading.review.test_prose import pasted, picture
 from tests.questions.authoring import NAME, labsupport, save, solution, text
 
@@ -121,3 +126,35 @@ def test_an_overwritten_cell_stays_in_one_piece_and_a_small_edit_is_marked():
 
     assert "<ins>A node is spare</ins>" in edited("A node is spare")
     assert "Why?<ins> A node is spare</ins>" in edited("# Quiz\nWhy? A node is spare")
+
+
+@pytest.mark.parametrize("position", range(len(GIVEN) + 1))
+@pytest.mark.parametrize("typed", ["", "\n\nmy answer", "\n\n```\nmy answer\n```"])
+def test_the_note_on_a_changed_starter_is_the_learners_only_if_they_wrote_in_it(position, typed):
+    note = merge._correction("limit = 1", new_code_cell("limit = 2  # ```"), new_code_cell("mine"), True)
+    note["source"].append(typed)
+    found = answers([*GIVEN[:position], note, *GIVEN[position:]]).values()
+    assert all(bool(one.text or one.added) == bool(typed) for one in found)
+
+
+@pytest.mark.parametrize(
+    "link", ["![a](figs/my%20plan.png)", "![a](<./figs/my plan.png>)", '<img src="figs/my plan.png">']
+)
+def test_a_packed_picture_is_shown_and_tells_answers_and_versions_apart(tmp_path, link):
+    given = parsed([*GIVEN, new_code_cell("pass", metadata={"tags": ["exercise"]}) | {"id": "x-60-1"}])
+    pristine = Pristine.of_cells(Lesson("Quiz", "60_quiz", ()), given.cells, given.prose)
+    cells = [GIVEN[0], placeholder("why") | {"source": f"See {link}"}, *GIVEN[2:]]
+    notebook = json.dumps({"nbformat": 4, "cells": cells}).encode()
+
+    def read(color):
+        files = {"week/60_quiz.ipynb": notebook, "week/figs/my plan.png": base64.b64decode(picture(color))}
+        (tmp_path / "work.zip").write_bytes(pack._zipped(files))
+        with open(tmp_path / "work.zip", "rb") as file:
+            [found] = Reader([pristine]).read(FileRequest(file.name, "work.zip"), file).notebooks
+        return found
+
+    red, blue = read("red"), read("blue")
+    page = pages.environment().filters["written"](red.written_answers[0])
+    assert page.count("<img ") == 1 and "cannot be shown" not in page
+    assert red.digest != blue.digest and red.written_answers[0].digest != blue.written_answers[0].digest
+    assert read("red") == red

@@ -11,10 +11,15 @@ from collections.abc import Collection, Iterator, Sequence
 from labsupport import statements
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import MAX_CELL_LENGTH, Cell
-from labsupport.publish import additions, navigation
+from labsupport.publish import additions, conflicts, navigation
 from labsupport.publish.conversion import CODE_STUB, HANDED_OUT, TEXT_STUB, WRITTEN_ANSWER
 
 ADDED_BY_EDITION = (HANDED_OUT, navigation.NEXT_CELL, "resume-", "unassigned-")  # The IDs of such cells start so.
+
+
+def is_added_by_course(cell: Cell) -> bool:
+    """Return whether an edition or `update` has added a cell. A note that the learner has written in is theirs."""
+    return cell.id.startswith(ADDED_BY_EDITION) or bool(conflicts.UNEDITED_CORRECTION.fullmatch(cell.source))
 
 
 def code_answers(pristine: Pristine, recognized: Sequence[Cell], tested: Sequence[Assembled]) -> set[str]:
@@ -58,7 +63,7 @@ def added_or_edited(
             continue
         if cell.kind == "code" and cell.source in code:
             continue
-        if not original and cell.id.startswith(ADDED_BY_EDITION):
+        if not original and is_added_by_course(cell):
             continue
         if (wording := _wording(cell)) and wording not in unchanged:
             yield cell, original.source if original else None

@@ -7,7 +7,7 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.grading.assembly.added_cells import ADDED_BY_EDITION, added_or_edited, as_released
+from labsupport.grading.assembly.added_cells import added_or_edited, as_released, is_added_by_course
 from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.grading.assembly.notebooks import Cell, Document
 from labsupport.grading.assembly.written_cells import AddedCell, Shrinker, WrittenCell, written_cells
@@ -149,7 +149,7 @@ def _parts(given: Sequence[Cell], submitted: Sequence[Cell], unedited: Collectio
         known = by_id.get(cell.id, by_source.get(cell.source))
         if known is not None:
             position = known
-        elif cell.id.startswith(ADDED_BY_EDITION):
+        elif is_added_by_course(cell):
             continue
         elif position + 1 in parts and position + 1 not in present:
             position += 1

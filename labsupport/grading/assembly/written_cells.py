@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from labsupport.grading.assembly.notebooks import Cell
+from labsupport.publish import references
 
 ATTACHMENT = "attachment:"
 # Colab puts a pasted picture into the text, where it would use up the answer's length.
@@ -63,7 +64,8 @@ def written_cells(cells: Iterable[Cell], max_length: int, cut: str) -> Iterator[
     for cell in (one for one in cells if one.source):
         text, attached = _with_attachments(cell) if cell.kind == "markdown" else (cell.source, {})
         shown = urllib.parse.unquote(text[:max_length])
-        named = [name for name in attached if ATTACHMENT + urllib.parse.unquote(name) in shown]
+        links = references.linked(text[:max_length]) if attached else []
+        named = [name for name in attached if ATTACHMENT + urllib.parse.unquote(name) in shown or name in links]
         pictures = tuple(Picture(name, attached[name]) for name in named[:MAX_PICTURES])
         yield WrittenCell(cell.kind, text[:max_length], pictures)
         max_length -= len(text)

@@ -23,6 +23,7 @@ SKIPPED = {
     INCIDENT_FOLDER,
     SAVED_TEXT_FOLDER,
 }
+PACK_SIGNATURE = b"labsupport pack"  # This zip comment marks an archive that `pack` has written.
 ZIP_MAGIC = b"PK\x03\x04"
 ZIP_ENCRYPTED = 0x1  # This is a bit in the flags of a member.
 COMPRESSED_MAGICS = (b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00")

@@ -88,9 +88,7 @@ def _picture(name: str, data: str) -> Markup:
 
 def _image(_: object, tokens: Sequence[Token], index: int, options: object, env: dict[str, Any]) -> str:
     address = urllib.parse.unquote(str(tokens[index].attrs["src"]))
-    name = address.removeprefix(ATTACHMENT)
-    if name == address:
-        return str(_picture(address, ""))
+    name = address.removeprefix(ATTACHMENT if address.startswith(ATTACHMENT) else "./")
     env["placed"].add(name)
     return str(_picture(name, env["pictures"].get(name, "")))
 
