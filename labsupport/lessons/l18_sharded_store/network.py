@@ -95,6 +95,11 @@ class Network(Observer):
             if packet.in_reply_to is None and packet.sender in servers and packet.receiver in servers
         ]
 
+    def delivered_messages(self) -> list[Packet]:
+        """Return those of the `sent_messages` that have arrived."""
+        arrived = {detail[0] for _, event, _, detail in self.world.records if event == "deliver"}
+        return [packet for packet in self.sent_messages() if packet.number in arrived]
+
     def redeliver(self, packets: Iterable[Packet]) -> None:
         """Deliver duplicates of earlier messages in the given order, regardless of current faults."""
         self.announce("delivers delayed duplicates of earlier messages between the nodes")

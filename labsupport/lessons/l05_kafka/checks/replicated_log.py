@@ -7,7 +7,7 @@ Source: the workload kafka of Maelstrom, https://github.com/jepsen-io/maelstrom,
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labsupport.checkers.finding import Anomaly
@@ -30,6 +30,10 @@ N1_FAILS = Crash("n1", FAILURE_S, None)
 N2_RESTARTS = Crash("n2", 3.0, 0.5)
 BRIEF_PARTITION = Partition([["n1"]], 1.9, 0.2)
 LASTING_PARTITION = Partition([["n1"]], 2.0, None)
+# With these faults, a request at 1 s cannot reach n2, while the responses to earlier ones are still on their way to n1.
+SLOW_RESPONSES = {("n2", "n1"): Link(delay_ms=350.0, distribution="constant")}
+COPIES_LOST = Partition([["n1"]], 0.96, None, one_way=True)
+QUICK_RESTART = Crash("n1", 0.95, 0.02)  # Afterward, n1 may give its requests the same numbers again.
 # The requirement that each anomaly breaks. For a missing message, that depends on whether a node crashed.
 REQUIREMENT_OF = {
     "nonmonotonic send": 1,
@@ -105,6 +109,9 @@ class ReplicatedLog(Trial):
     def follower_restarts_then_leader_fails(self) -> None:
         self.sends_around_follower_restart()
         self.commit_and_list("n2", [2, 5], "forgets_at_restart", N2_RESTARTS, N1_FAILS)
+        # A node that has restarted must also save what it has loaded, and what it has received since.
+        restarts = [Crash(node, at_s, 0.1) for node, at_s in (("n1", 1.5), ("n2", 2.3), ("n1", 3.5), ("n2", 3.95))]
+        self.send_and_poll([1.0, 2.0, 3.0, 4.0, 5.5], *restarts, N1_FAILS, silent=None, available_from_s=5.5)
 
     @situation(
         "n1 is partitioned from n2, restarts and then fails",
@@ -132,6 +139,8 @@ class ReplicatedLog(Trial):
         self.send_around_brief_partition()
         self.commit_and_list("n2", [2, 5], "acks_before_the_copy", BRIEF_PARTITION, N1_FAILS, silent=None)
         self.fail_over_after_lost_copy()
+        partitions = [BRIEF_PARTITION, Partition([["n1"]], 3.4, 0.2)]
+        self.send_and_poll([1.0, 2.0, 3.5, 5.0], *partitions, N1_FAILS, silent=None, available_from_s=5.0)
 
     @situation(
         "replies from n2 are lost, then n1 restarts and later fails",
@@ -144,6 +153,8 @@ class ReplicatedLog(Trial):
         self.send_and_poll(
             [1.0, 2.0, 3.5, AFTER_FAILOVER_S], lost, Crash("n1", 2.5, 0.1), N1_FAILS, silent=None, available_from_s=3.0
         )
+        for restarts in ([], [QUICK_RESTART]):
+            self.send_and_poll([0.7, 0.9, 1.0], COPIES_LOST, *restarts, N1_FAILS, silent=None, links=SLOW_RESPONSES)
 
     @situation(
         "delayed messages from n1 arrive after the failover",
@@ -188,12 +199,23 @@ class ReplicatedLog(Trial):
     @situation("a client commits while n1 is partitioned from n2, and then n1 fails", requirement=5)
     def commit_while_partitioned(self) -> None:
         self.commit_must_survive("acks_before_the_copy", Partition([["n1"]], 0.9, None), patience_s=2.5)
+        for restarts in ([], [QUICK_RESTART]):
+            self.commit_must_survive("", COPIES_LOST, *restarts, earlier={0.7: 1, 0.9: 2}, links=SLOW_RESPONSES)
+            # An earlier commit that only n1 has is no reason to acknowledge this one.
+            self.commit_must_survive("", Partition([["n1"]], 0.6, None), *restarts, earlier={0.5: 2, 0.7: 5})
 
     @situation("a node crashes while saving a commit, and n1 later fails permanently", requirement=5)
     def crash_while_committing(self) -> None:
         for crash_point in range(8):  # Crash before and after each of the first saves.
             self.dies_at = crash_point
             self.commit_must_survive("forgets_at_restart")
+        self.dies_at = None
+        for node in ("n1", "n2"):
+            self.commit_must_survive("", Crash(node, 0.8, 0.02), earlier={0.3: 1, 0.5: 2, 0.7: 3})
+        # Half of the earlier commits reach n2 after the last one, and some of them after its restart.
+        late = {("n1", "n2"): Link(straggle=0.5, straggle_ms=900.0)}
+        earlier = {0.3: 1, 0.5: 2, 0.7: 3, 0.9: 4}
+        self.commit_must_survive("", Crash("n2", 1.5, 0.02), earlier=earlier, links=late, patience_s=2.5)
 
     @situation("n1 restarts and is polled before it receives another message", requirement=5)
     def poll_after_restart(self) -> None:
@@ -411,10 +433,17 @@ class ReplicatedLog(Trial):
             requirement=7,
         )
 
-    def commit_must_survive(self, misconception: str, *plan: Planned, **options: Any) -> None:
-        """Commit one offset at n1. If n1 acknowledges it, require that n2 lists it after n1 has failed."""
-        steps = [(1.0, "n1", Step("commit", value={"orders": 5})), (FINAL_READ_S, "n2", Step("committed", value=KEYS))]
-        commit, listing = self.ask("kafka", 2, steps, *plan, N1_FAILS, silent=None, **options)
+    def commit_must_survive(
+        self, misconception: str, *plan: Planned, earlier: Mapping[float, int] | None = None, **options: Any
+    ) -> None:
+        """Commit one offset at n1. If n1 acknowledges it, require that n2 lists it after n1 has failed.
+
+        `earlier` maps the times of preceding commits to their offsets, which are not higher.
+        """
+        offsets = {**(earlier or {}), 1.0: 5}
+        steps = [(at_s, "n1", Step("commit", value={"orders": offset})) for at_s, offset in offsets.items()]
+        steps.append((FINAL_READ_S, "n2", Step("committed", value=KEYS)))
+        *_, commit, listing = self.ask("kafka", 2, steps, *plan, N1_FAILS, silent=None, **options)
         self.survivor_must_reply(listing)
         if commit.ending is Ending.OK and listing.ending is Ending.OK:
             sentence = "n1 acknowledged a commit of offset 5 for 'orders', but n2 did not list it after n1 had failed"

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import json
 
 from labsupport.checks.run import situation
-from labsupport.lessons.l18_sharded_store.checks.model_scripts import CLEANUP_S, SETTLE_S
+from labsupport.lessons.l18_sharded_store.checks.model_scripts import BRIEF_WAIT_S, CLEANUP_S, SETTLE_S
 from labsupport.lessons.l18_sharded_store.checks.random_scripts import Mix
-from labsupport.lessons.l18_sharded_store.checks.store_trial import StoreTrial
-from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, NUM_SHARDS, shard_of
+from labsupport.lessons.l18_sharded_store.checks.store_trial import TOUR_STEP_S, StoreTrial
+from labsupport.lessons.l18_sharded_store.contract import AGENT, CONTROLLER, NUM_SHARDS, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import LOADER, key_in, neighbor_of
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, MISSING_DATA, StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.network import Tripwire
@@ -18,6 +19,7 @@ from labsupport.sim.evidence import Last
 
 SLOW_LINK = Link(delay_ms=50.0, distribution="constant")
 EARLY_CLEANUP_S = 0.5
+MAX_REPEATED = 200  # Most messages of a long run are polls, and the latest ones include the last handoff.
 HANDOFF_GOAL = "the handoff is under way"
 
 
@@ -245,6 +247,13 @@ class MigrationCheck(StoreTrial):
         store.sleep(SETTLE_S)
         self.require_deleted(marker, since=f"{SETTLE_S:g} s after its shard was assigned to g2")
         store.verify()
+        self.move(key, "g1")
+        store.sleep(SETTLE_S)
+        marker = self.append_marker(key)
+        self.move(key, "g2")
+        store.sleep(SETTLE_S)
+        self.require_deleted(marker, since=f"{SETTLE_S:g} s after its shard was assigned to g2 again")
+        store.verify()
 
     @situation("the new owner's messages are lost until the configuration has changed again", requirement=7)
     def confirmation_lost_until_next_configuration(self) -> None:
@@ -263,6 +272,8 @@ class MigrationCheck(StoreTrial):
         with self.blaming("handoff_not_recoverable", Symptom.STUCK, Symptom.LOST):
             store.sleep(SETTLE_S)
             store.verify()
+        for unheard in ("g1", "g2"):
+            self.return_before_confirmation(key, unheard)
 
     @situation("different requests append the same value", requirement=2)
     def repeated_values(self) -> None:
@@ -294,6 +305,15 @@ class MigrationCheck(StoreTrial):
         store.sleep(SETTLE_S)
         store.crash("g1")
         store.verify()
+        # The group that has left joins again, and leaves a second time.
+        store.restart("g1")
+        for kind in ("join", "leave"):
+            store.reconfigure(kind, ["g1"])
+            store.sleep(SETTLE_S)
+            for shard in range(NUM_SHARDS):
+                store.execute(self.append(key_in(shard)))
+        store.crash("g1")
+        store.verify()
 
     @situation("a migration waits for half a minute", requirement=4)
     def long_partition(self) -> None:
@@ -304,6 +324,8 @@ class MigrationCheck(StoreTrial):
         store.sleep(35.0)
         store.heal()
         store.verify()
+        for group in ("g1", "g2"):
+            self.move_again(key, group)
 
     @situation("a minority of the replicas is partitioned, and later down", requirement=1)
     def minority_fails(self) -> None:
@@ -329,6 +351,39 @@ class MigrationCheck(StoreTrial):
             self.send_on_tour(key, returns=returns)
             store.retry(call, ["r2"])
             store.verify()
+
+    def move_again(self, key: str, group: str) -> None:
+        """Move a shard to one of its former owners, and stall the handoff while old messages and a read arrive."""
+        store = self.store
+        earlier = store.network.delivered_messages()[-MAX_REPEATED:]
+        call = store.execute_and_lose_response(self.append(key))
+        store.cut("g1", "g2")
+        self.move(key, group)
+        store.sleep(TOUR_STEP_S)
+        store.network.redeliver(earlier)
+        store.start(["read", key], routers=["r2"])
+        store.sleep(BRIEF_WAIT_S)
+        # An agent that restarts may number its handoffs again.
+        store.crash(f"g1-{AGENT}", f"g2-{AGENT}", for_s=0.0)
+        store.heal()
+        store.retry(call, ["r2"])
+        store.verify()
+
+    def return_before_confirmation(self, key: str, unheard: str) -> None:
+        """Move a shard from g1 to g2 and back, while the messages of one group to the other are delayed."""
+        store = self.store
+        delay = functools.partial(store.hold, unheard, "g1" if unheard == "g2" else "g2", one_way=True)
+        # The handoff's first request and its response get through, so the shard can arrive without a confirmation.
+        store.network.tripwire = Tripwire(["g1", "g2"], remaining=2, action=delay)
+        for group in ("g2", "g1"):
+            self.move(key, group)
+            store.sleep(TOUR_STEP_S)
+            store.start(self.append(key))
+            store.sleep(BRIEF_WAIT_S)
+        store.network.tripwire = None
+        store.heal()
+        store.sleep(TOUR_STEP_S)
+        store.verify()
 
     def append_marker(self, key: str) -> str:
         """Append a value that is easy to find on a disk to another key in the shard of `key`, and return it.

@@ -6,11 +6,11 @@ Only shards without data change their owner here, so that a store without migrat
 from __future__ import annotations
 
 from labsupport.checks.run import situation
-from labsupport.lessons.l18_sharded_store.checks.model_scripts import SETTLE_S
+from labsupport.lessons.l18_sharded_store.checks.model_scripts import BRIEF_WAIT_S, SETTLE_S
 from labsupport.lessons.l18_sharded_store.checks.random_scripts import Mix
 from labsupport.lessons.l18_sharded_store.checks.store_trial import StoreTrial
 from labsupport.lessons.l18_sharded_store.contract import CONTROLLER, shard_of
-from labsupport.lessons.l18_sharded_store.deployment import CLIENT_TIMEOUT_S, key_in
+from labsupport.lessons.l18_sharded_store.deployment import CLIENT_TIMEOUT_S, ROUTERS, key_in
 from labsupport.lessons.l18_sharded_store.failures import MISSING_DATA, Symptom
 
 
@@ -107,6 +107,14 @@ class RoutingCheck(StoreTrial):
         store.retry(call, ["r2"])
         with self.blaming("incomplete_snapshot", Symptom.DUPLICATE, *MISSING_DATA):
             store.verify()
+        # The next snapshot comes from a restored state, and the restarted router may number its commands again.
+        call = store.execute_and_lose_response(self.append(key))
+        store.execute(self.append(key))
+        self.force_snapshot("g1")
+        store.crash("g1", "r1", "r2", for_s=0.1)
+        store.retry(call, ["r1"])
+        store.execute(self.append(key))
+        store.verify()
 
     @situation("a router has a stale configuration", requirement=6)
     def stale_router(self) -> None:
@@ -189,6 +197,9 @@ class RoutingCheck(StoreTrial):
         store.cut("g2", CONTROLLER)
         store.execute(self.append(key))
         store.verify()
+        store.heal()
+        store.restart("g1")
+        self.reassign_repeatedly()
 
     @situation("random requests, crashes and network faults", requirement=2)
     def random_faults(self) -> None:
@@ -202,3 +213,26 @@ class RoutingCheck(StoreTrial):
     @situation("a minority of the replicas is partitioned, and later down", requirement=7)
     def minority_fails(self) -> None:
         self.run_model_script(max_operations=1, migrates=False, replicas=3)
+
+    def reassign_repeatedly(self) -> None:
+        """Move an empty shard back and forth, so that each group loses it again and each router is stale again."""
+        store = self.store
+        key = self.key_on("g1")
+        for group in ("g2", "g1"):
+            store.reconfigure("move", shard_of(key), group)
+            store.sleep(SETTLE_S)
+            for router in ROUTERS:
+                store.execute(["read", key], router=router)
+        earlier = store.network.delivered_messages()
+        store.cut("r1", CONTROLLER)
+        store.reconfigure("move", shard_of(key), "g2")
+        store.sleep(SETTLE_S)
+        store.execute(self.append(key), router="r2")
+        # Old messages must not bring back a configuration, which the controller could correct at once.
+        store.cut("g1", CONTROLLER)
+        store.network.redeliver(earlier)
+        store.sleep(BRIEF_WAIT_S)
+        call = store.start(["read", key], routers=["r1"])
+        store.run_until(lambda: call.is_done, 0.5)
+        store.heal()
+        store.verify()

@@ -15,7 +15,7 @@ from labsupport.checks.run import situation
 from labsupport.checks.weighted import weight
 from labsupport.lessons.l18_sharded_store.checks.model_scripts import BRIEF_WAIT_S, SETTLE_S
 from labsupport.lessons.l18_sharded_store.checks.random_scripts import GROUPS, Mix
-from labsupport.lessons.l18_sharded_store.checks.store_trial import StoreTrial
+from labsupport.lessons.l18_sharded_store.checks.store_trial import TOUR_STEP_S, StoreTrial
 from labsupport.lessons.l18_sharded_store.contract import AGENT, CONTROLLER, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import (
     CLIENT_TIMEOUT_S,
@@ -28,7 +28,7 @@ from labsupport.lessons.l18_sharded_store.deployment import (
     neighbor_of,
 )
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOMIC, Symptom
-from labsupport.lessons.l18_sharded_store.network import Tripwire
+from labsupport.lessons.l18_sharded_store.network import REDELIVERY_GAP_S, Tripwire
 from labsupport.sim.scripted import BrokenInvariant, Packet
 
 LONG_DELAY_S = 3.0
@@ -43,11 +43,15 @@ NOT_ISOLATED = (Symptom.ANOMALY, Symptom.STALE)
 
 @dataclasses.dataclass(frozen=True)
 class Interruption:
-    """A transaction through r1 that a fault has interrupted. Its first keys are `x` of g1 and `y` of g2."""
+    """A transaction through r1 that a fault has interrupted. Its first keys are `x` of g1 and `y` of g2.
+
+    `point` is the number of the message before which the fault began.
+    """
 
     store: Deployment
     call: Call
     keys: Sequence[str]
+    point: int
 
     @property
     def x(self) -> str:
@@ -240,6 +244,13 @@ class TransactionCheck(StoreTrial):
             scene.store.crash("r1")
             with self.diagnosing_transactions(misconception={"retry_reads_again": [Symptom.FUTURE_READ]}):
                 scene.store.verify()
+        # A router that returns at once may give a new transaction the ID of the unfinished one.
+        for scene in self.interruptions(_isolate_router, routers=["r1", "r2"]):
+            scene.store.crash("r1", for_s=0.0)
+            scene.store.heal()
+            scene.store.sleep(RECOVERY_STEP_S)
+            scene.store.start(self.append(scene.x), self.append(scene.y))
+            scene.store.verify()
 
     @situation("a client loses the response to a transaction, and retries after another one", requirement=3)
     def response_lost(self) -> None:
@@ -465,6 +476,8 @@ class TransactionCheck(StoreTrial):
             neighbors = [neighbor_of(key) for key in scene.keys]
             scene.meanwhile(*([["read", key]] for key in neighbors), [self.append(key) for key in neighbors])
             scene.resume()
+            self.exchange_shards_and_back(scene)
+            self.interrupt_again(scene)
 
     @situation(
         "the router crashes permanently at each step, and the participants are partitioned for a long time",
@@ -476,6 +489,7 @@ class TransactionCheck(StoreTrial):
             scene.store.crash("r1")
             scene.store.sleep(DEADLINE_S + SETTLE_S)
             scene.resume()
+            self.interrupt_again(scene)
 
     @situation("the messages of the client's previous transaction are delivered again at each step", requirement=8)
     def duplicates_during_next_transaction(self) -> None:
@@ -526,6 +540,7 @@ class TransactionCheck(StoreTrial):
                 store.sleep(RECOVERY_STEP_S)
                 store.world.release_timers("r1")
                 scene.resume()
+            self.interrupt_again(scene)
 
     @situation("random transactions, configuration changes and faults", requirement=5)
     def random_faults(self) -> None:
@@ -588,7 +603,7 @@ class TransactionCheck(StoreTrial):
         tripwire = store.network.tripwire = Tripwire(["r1", *groups], point, functools.partial(delay, store))
         calls = [store.start(*self.random_operations(chosen)) for chosen in key_sets]
         _runs_into(tripwire, calls[0], store)
-        scene = Interruption(store, calls[0], keys)
+        scene = Interruption(store, calls[0], keys, point)
         if self.random.random() < 0.6:
             for call in calls:
                 call.is_abandoned = True
@@ -616,8 +631,7 @@ class TransactionCheck(StoreTrial):
             store.crash(self.random.choice(groups), for_s=0.0)
             store.sleep(RECOVERY_STEP_S)
         elif kind == "duplicates":
-            arrived = {detail[0] for _, event, _, detail in store.world.records if event == "deliver"}
-            store.network.redeliver(packet for packet in store.network.sent_messages() if packet.number in arrived)
+            store.network.redeliver(store.network.delivered_messages())
             store.sleep(RECOVERY_STEP_S)
         else:
             operations = self.random_operations(keys)
@@ -667,7 +681,38 @@ class TransactionCheck(StoreTrial):
             if not _runs_into(tripwire, call, store):
                 store.verify()
                 return
-            yield Interruption(store, call, keys)
+            yield Interruption(store, call, keys, point)
+
+    def interrupt_again(self, scene: Interruption) -> None:
+        """Abandon a second transaction on the same keys at the same step, and repeat the first one's messages.
+
+        The groups then recover a transaction while they still have the records, locks and timers of the first.
+        """
+        store = scene.store
+        store.restart("r1")
+        for key in scene.keys:  # The router learns the owners, so that it sends the same messages as before.
+            store.execute(["read", key], client=LOADER)
+        earlier = store.network.delivered_messages()
+        cut = functools.partial(_cut_protocol, store)
+        tripwire = store.network.tripwire = Tripwire(["r1", "g1", "g2"], scene.point, cut)
+        call = store.start(*(self.append(key) for key in scene.keys))
+        if _runs_into(tripwire, call, store):
+            call.is_abandoned = True
+            store.crash("r1")
+            store.sleep(RECOVERY_STEP_S)
+        store.network.redeliver(earlier)
+        store.sleep(BRIEF_WAIT_S + len(earlier) * REDELIVERY_GAP_S)
+        scene.read_each_key_twice()
+        scene.resume()
+
+    def exchange_shards_and_back(self, scene: Interruption) -> None:
+        """Let each participant own the other's shard, commit a transaction there, and move both shards back."""
+        store = scene.store
+        for owners in (("g2", "g1"), ("g1", "g2")):
+            for key, group in zip(scene.keys, owners, strict=True):
+                store.reconfigure("move", shard_of(key), group)
+            store.sleep(TOUR_STEP_S)
+            store.execute(*(self.append(key) for key in scene.keys), router="r2")
 
     def interruptions_on_three_groups(self, fault: Callable[[Deployment], None]) -> Iterator[Interruption]:
         """Return the `interruptions` of a transaction that appends to one key of each of three groups."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+from collections.abc import Sequence
 
 from labsupport.checks.run import Named, situation
 from labsupport.checks.weighted import opening, weight
@@ -193,6 +194,7 @@ class CacheCheck(StoreTrial):
             self.duplicate(earlier)
             self.is_answered(append, PROMPT_S)
             self.probe(misconception={"accepts_old_acknowledgement": was_waiting})
+        self.lease_again()
 
     @situation("old fills reach a cache, also after it has restarted", requirement=2)
     def old_fills(self) -> None:
@@ -208,6 +210,8 @@ class CacheCheck(StoreTrial):
             self.await_message(HOLDER, ORIGIN, get.called_s)
             self.duplicate(earlier)
             self.probe(misconception="")
+            self.overtake_fill_again(restarted)
+        self.require_recovery()
 
     @situation("a lease is renewed, or two caches hold leases of different ages", requirement=1)
     def several_leases(self) -> None:
@@ -220,6 +224,8 @@ class CacheCheck(StoreTrial):
                 self.world.partition([ORIGIN])
             self.complete("append")
             self.probe(misconception="")
+            if first == HOLDER and is_reachable:
+                self.lease_again(pause_s=age_s)
 
     @situation("a cache gives up its lease on one key, and keeps its lease on another", requirement=1)
     def two_keys(self) -> None:
@@ -230,6 +236,7 @@ class CacheCheck(StoreTrial):
         self.world.partition([ORIGIN, OTHER])
         self.complete("append")
         self.probe(misconception="")
+        self.lease_again(other_key="y")
 
     @situation("the origin or a cache crashes at each save of a get and an append", requirement=4)
     def crashes_at_saves(self) -> None:
@@ -288,6 +295,8 @@ class CacheCheck(StoreTrial):
         self.attempt("get", to=HOLDER)
         self.long_outage(running=HOLDER)
         self.probe(misconception="")
+        self.lease_again()
+        self.require_recovery()
 
     @situation(LATE_RETRY_CASE, requirement=5)
     def late_retry(self) -> None:
@@ -316,9 +325,7 @@ class CacheCheck(StoreTrial):
         self.restart(ORIGIN)
         self.complete("append")
         self.world.heal()
-        self.wait(DEADLINE_S)
-        self.require_prompt_commands()
-        self.require_hits()
+        self.require_recovery()
 
     @situation("a busy cache's next request, or the response to it, is delayed past an append", requirement=2)
     def delayed_renewal(self) -> None:
@@ -341,6 +348,7 @@ class CacheCheck(StoreTrial):
             self.world.redeliver(what="", packets=delayed)
             self.wait(3 * HOP_S)
             self.probe(misconception="")
+            self.lease_again()
 
     @situation("the origin restarts after it has granted a cache a second lease", requirement=4)
     def origin_restarts_after_second_lease(self) -> None:
@@ -351,6 +359,8 @@ class CacheCheck(StoreTrial):
         self.restart(ORIGIN)
         self.complete("append")
         self.probe(misconception="forgets_leases")
+        for restarted in RESTARTS[1:]:
+            self.lease_again(restarted=restarted)
 
     def start(self, *skews: Skew, count: int = 2) -> None:
         self.caches = cache_names(count)
@@ -385,6 +395,59 @@ class CacheCheck(StoreTrial):
         self.wait(1.2)  # A cache might fall back on its expired entry when its request times out.
         self.world.heal()
         self.finish()
+
+    def lease_again(self, pause_s: float = 0.3, restarted: Sequence[str] = (), other_key: str = "") -> None:
+        """Revoke a lease, grant the next one, and append while its holder is partitioned and old messages arrive.
+
+        Args:
+            pause_s: The time between the two leases. A timer of the first may then fire during the second.
+            restarted: The nodes that restart: the cache before the second lease, and the origin during it.
+            other_key: A key whose append begins and ends while the other append waits.
+        """
+        self.complete("get", to=HOLDER)
+        self.complete("append")
+        self.wait(pause_s)
+        if HOLDER in restarted:
+            self.restart(HOLDER)
+        self.fill_and_isolate()
+        if ORIGIN in restarted:
+            self.restart(ORIGIN)
+        to_origin = self.distinct_messages(self.caches, [ORIGIN])
+        to_holder = self.distinct_messages([ORIGIN], [HOLDER])
+        append = self.clients.submit("append")
+        append.on_result = functools.partial(self.clients.submit, "get", to=HOLDER, retries=False)
+        self.wait(0.02)
+        self.repeat(to_origin)
+        if other_key:
+            self.attempt("append", other_key, wait_s=0.02)
+        # A late retry of a finished append must not end the wait of this one, or let the origin grant a lease.
+        self.repeat([packet for packet in self.distinct_messages(NAMES, [ORIGIN]) if packet.at_s < append.called_s])
+        self.attempt("get", to=OTHER, wait_s=0.02)
+        self.is_answered(append)
+        self.require_result(append)
+        self.attempt("get", to=OTHER, wait_s=0.02)
+        self.repeat(to_holder)
+        self.probe(misconception="")
+
+    def overtake_fill_again(self, restarted: Sequence[str]) -> None:
+        """Let an invalidation overtake a fill, and deliver the messages of the earlier leases between the two."""
+        self.complete("append")
+        earlier = self.distinct_messages([ORIGIN], [HOLDER])
+        fill = self.intercept_fill()
+        self.attempt("append")
+        # A later lease and its invalidation replace whatever the cache has noted about the delayed one.
+        self.attempt("get", to=HOLDER, wait_s=0.01)
+        self.attempt("append")
+        if HOLDER in restarted:
+            self.restart(HOLDER)
+        self.repeat([*earlier, *fill])
+        self.probe(misconception="")
+
+    def require_recovery(self) -> None:
+        """Wait until the system is calm, and require that nothing left over from the faults slows it down."""
+        self.wait(DEADLINE_S)
+        self.require_prompt_commands()
+        self.require_hits()
 
     def require_prompt_commands(self) -> None:
         for server in (HOLDER, OTHER, ORIGIN, HOLDER, OTHER, ORIGIN, ORIGIN, OTHER, HOLDER):

@@ -21,12 +21,15 @@ from labsupport.lessons.l20_replication.checks.store_trial import (
 )
 from labsupport.lessons.l20_replication.contract import Chain
 from labsupport.sim.evidence import Deadline, Last
-from labsupport.sim.scripted import Observer, Packet, StandIn
+from labsupport.sim.scripted import Interference, Observer, Packet, StandIn
 from labsupport.sim.scripted_faults import Action
 
 MASTER = "master"
 ANNOUNCE_INTERVAL_S = 0.25
 CRASH_POINTS = 6
+# What becomes of each of the tails that `play_joins` adds. The tail before a failed one has that role a second time.
+FATES = ("fails after joining", "fails while joining", "stays", "stays")
+LINEARIZABLE = 3  # Repeated joins combine many faults, so they cite this general requirement instead of their case's.
 
 
 class Master(Observer):
@@ -242,7 +245,7 @@ class ChainCheck(StoreTrial):
 
     @situation("a long history reaches a new tail one message at a time", requirement=6)
     def slow_join(self) -> None:
-        self.start(1, spares=1)
+        self.start(1, spares=1, joins_again=True)
         for _ in range(12):
             self.complete("append")
         fault = self.block(["n1"], ["n2"], hold=True)
@@ -255,10 +258,11 @@ class ChainCheck(StoreTrial):
             self.attempt("get", wait_s=0.01)
         self.world.lift(fault)
         self.finish()
+        self.play_joins(delayed="responses")
 
     @situation("old messages and configurations arrive after a join", requirement=7)
     def late_duplicates(self) -> None:
-        self.start(2, spares=1)
+        self.start(2, spares=1, joins_again=True)
         self.complete("append")
         self.master.extend()
         self.complete_join()
@@ -274,6 +278,7 @@ class ChainCheck(StoreTrial):
             self.attempt("get")
         self.world.lift(fault)
         self.finish()
+        self.play_joins(delayed="state")
 
     @situation("the tail receives old messages at each stage of a join and a repair", requirement=7)
     def replayed_join(self) -> None:
@@ -306,6 +311,13 @@ class ChainCheck(StoreTrial):
             self.attempt("get")
             self.world.lift(fault)
             self.finish()
+        # Only the first update of all fits a new tail that has no state yet.
+        self.start(1, spares=1)
+        self.master.extend()
+        state = self.intercept(["n1"], ["n2"], ANNOUNCE_INTERVAL_S)
+        self.attempt("append", wait_s=0.02)
+        self.repeat(state)
+        self.finish()
 
     @situation("the former tail receives a get during a join", requirement=3)
     def former_tail(self) -> None:
@@ -334,6 +346,10 @@ class ChainCheck(StoreTrial):
             self.attempt("append", to="n2")
             self.world.lift(fault)
             self.finish()
+        for delayed in ("news for the members", "news for the new tail"):
+            self.start(1, joins_again=True)
+            self.complete("append")
+            self.play_joins(delayed)
 
     @situation("each server crashes at each of the first messages of two appends", requirement=4)
     def crash_points(self) -> None:
@@ -432,8 +448,8 @@ class ChainCheck(StoreTrial):
             if parts == 1:
                 return
 
-    def start(self, length: int = 3, spares: int = 0, settle_s: float = 0.3) -> None:
-        servers = names_of(length + spares)
+    def start(self, length: int = 3, spares: int = 0, settle_s: float = 0.3, *, joins_again: bool = False) -> None:
+        servers = names_of(length + spares + (len(FATES) if joins_again else 0))
         self.create({MASTER: StandIn, **dict.fromkeys(servers, self.kind)})
         self.master = Master(self.clients, servers, length)
         self.wait(settle_s)
@@ -461,6 +477,52 @@ class ChainCheck(StoreTrial):
             about=[self.master.joining, Deadline()],
             requirement=PROGRESS_REQUIREMENT,
         )
+
+    def play_joins(self, delayed: str) -> None:
+        """Add one tail after another, so that servers repeat a handover with state and messages left over.
+
+        The head fails after each lasting join, so a server that has joined also gets the other roles.
+        """
+        with self.citing(LINEARIZABLE, "stale", "conflict"):
+            self.complete_join()
+            for fate in FATES:
+                fault = self.begin_join(delayed)
+                *members, tail = self.master.servers
+                if fate == "fails while joining":
+                    self.remove(tail)
+                self.world.lift(fault)
+                self.finish()
+                self.complete_join()
+                if fate == "fails after joining":
+                    self.block(members, [tail])
+                    self.attempt("append", wait_s=0.02)
+                    self.remove(tail)
+                elif fate == "stays":
+                    self.attempt("append", to=tail, wait_s=0.02)
+                    self.append_without_result()
+                    self.remove(members[0])
+                self.complete("append")
+                self.finish()
+            self.audit()
+
+    def begin_join(self, delayed: str) -> Interference:
+        """Add a tail, delay one kind of the join's messages, and send old messages and commands meanwhile."""
+        members = self.master.servers
+        tail = self.master.spares[0]
+        earlier = self.distinct_messages(self.world.servers, members)
+        senders, receivers = {
+            "state": (members, [tail]),
+            "responses": ([tail], members),
+            "news for the members": ([MASTER], members),
+            "news for the new tail": ([MASTER], [tail]),
+        }[delayed]
+        fault = self.block(senders, receivers, hold=True)
+        self.master.extend()
+        self.wait(ANNOUNCE_INTERVAL_S)
+        for op, server in (("append", tail), ("append", members[0]), ("get", members[-1]), ("get", tail)):
+            self.attempt(op, to=server, wait_s=0.02)
+        self.repeat(earlier)
+        return fault
 
     def crash_during_appends(self, victim: str, count: int) -> None:
         """Crash a server when `count` messages have been sent, and lose its messages that are in flight."""

@@ -5,6 +5,7 @@ The check plays the view service. It needs no failure detector, because the scri
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import random
 from collections.abc import Sequence
@@ -24,10 +25,36 @@ from labsupport.lessons.l20_replication.checks.store_trial import (
 )
 from labsupport.lessons.l20_replication.contract import View
 from labsupport.sim.evidence import Deadline
-from labsupport.sim.scripted import BrokenInvariant, Observer, Packet, ScriptedWorld, StandIn
+from labsupport.sim.scripted import BrokenInvariant, Interference, Observer, Packet, ScriptedWorld, StandIn
 from labsupport.sim.scripted_faults import Action, earlier_messages
 
 VIEWS = "views"
+NEWS_S = 0.12  # Within this time, every connected server has pinged and received the current view.
+LONG_STALL_S = 2.0
+LINEARIZABLE = 2  # A lap combines many faults, so it cites this general requirement instead of its case's.
+
+
+@dataclasses.dataclass(frozen=True)
+class Lap:
+    """A member leaves the view with commands in flight, returns as the backup, and is promoted.
+
+    Attributes:
+        leaver: The role of that member, "primary" or "backup".
+        stalled: The role whose messages to the other member are delayed while the commands are in flight.
+        stall_s: How long that lasts. A primary that counts its attempts gets ahead of its successor meanwhile.
+        is_brief: Whether the member returns at once, so that no server sees the view without it.
+        is_informed: Whether it receives the views, or else only the primary's messages at first.
+        restarts: Whether it restarts before it returns, and thus may number its messages again.
+        has_backup: Whether it has a backup as soon as it is promoted.
+    """
+
+    leaver: str
+    stalled: str = "primary"
+    stall_s: float = 0.02
+    is_brief: bool = False
+    is_informed: bool = True
+    restarts: bool = False
+    has_backup: bool = True
 
 
 class ScriptedViews(Observer):
@@ -294,6 +321,7 @@ class PrimaryBackupCheck(StoreTrial):
             self.world.lift(fault)
             self.require_acknowledgement()
         self.fail_over()
+        self.play_laps(Lap("backup", is_brief=True), Lap("primary", restarts=True), Lap("backup", restarts=True))
 
     @situation("a former backup returns, and first receives the messages of its earlier view", requirement=7)
     def old_transfer(self) -> None:
@@ -310,6 +338,7 @@ class PrimaryBackupCheck(StoreTrial):
         self.world.lift(fault)
         self.require_acknowledgement()
         self.fail_over()
+        self.play_laps(Lap("backup", "backup", LONG_STALL_S, is_informed=False), Lap("backup", has_backup=False))
 
     @situation("a command is in flight when its primary is deposed, and that server later returns", requirement=2)
     def primary_returns(self) -> None:
@@ -325,6 +354,11 @@ class PrimaryBackupCheck(StoreTrial):
             self.wait(0.4)
             self.change_view("n2", "n1")
             self.fail_over()
+            stalled = "primary" if sender == "n1" else "backup"
+            self.play_laps(
+                Lap("primary", stalled, LONG_STALL_S),
+                Lap("primary", stalled, is_informed=False, has_backup=False),
+            )
 
     @situation("old acknowledgements arrive while the backup is unreachable", requirement=7)
     def old_acknowledgements(self) -> None:
@@ -460,6 +494,7 @@ class PrimaryBackupCheck(StoreTrial):
             if backup:
                 self.fail_over()
             self.finish()
+        self.play_laps(Lap("primary", is_brief=True), Lap("primary", has_backup=False))
 
     @situation(
         "a stalled primary is deposed, and receives a get before the backup's last acknowledgement", requirement=3
@@ -502,6 +537,76 @@ class PrimaryBackupCheck(StoreTrial):
         self.world.crash(self.views.primary)
         self.change_view(self.views.backup, None)
         self.finish()
+
+    def play_laps(self, *laps: Lap) -> None:
+        """Continue after `fail_over`, so that the servers regain roles from which state and messages are left over."""
+        former_primary = self.views.primaries[-2]
+        self.world.end_faults()
+        self.change_view(self.views.primary, former_primary)
+        with self.citing(LINEARIZABLE, "stale", "conflict"):
+            for lap in laps:
+                self.play_lap(lap)
+            self.fail_over()
+
+    def play_lap(self, lap: Lap) -> None:
+        primary = self.views.primary
+        backup = self.views.backup
+        assert backup is not None
+        members = {"primary": (primary, backup), "backup": (backup, primary)}
+        leaver, stayer = members[lap.leaver]
+        stall = self.strand_commands(*members[lap.stalled], lap.stall_s)
+        # Each way of missing a part of the return is a reason not to acknowledge its view.
+        obstacle = self.block([stayer if lap.is_informed else VIEWS], [leaver])
+        self.views.announce(stayer, None)
+        late_views = []
+        if not lap.is_brief:
+            self.require_acknowledgement()
+            self.complete("append")
+            # A server that pings with `ctx.rpc` ignores a duplicate, but it accepts a response that was overtaken.
+            late_views = self.intercept([VIEWS], [stayer], NEWS_S)
+        if lap.restarts:
+            self.world.reboot(leaver, downtime_s=0.001)
+        earlier = self.distinct_messages([primary, backup], [primary, backup])
+        self.views.announce(stayer, leaver)
+        self.wait(NEWS_S)
+        self.world.lift(stall)
+        self.repeat(earlier)
+        is_early = self.wait_until(lambda: self.views.is_acknowledged, NEWS_S)
+        self.world.lift(obstacle)
+        if not is_early:  # Otherwise, a further command could repair an incomplete backup.
+            self.require_acknowledgement()
+            transfer = self.distinct_messages([stayer], [leaver])
+            self.repeat(late_views)
+            self.complete("append")
+            self.repeat(transfer)
+        self.promote(backup=stayer if lap.has_backup else None)
+        self.finish()
+        if not lap.has_backup:
+            self.change_view(leaver, stayer)
+
+    def strand_commands(self, sender: str, receiver: str, stall_s: float) -> Interference:
+        """Delay the messages of one member, send commands, and let the backup's old acknowledgements arrive again."""
+        primary = self.views.primary
+        fault = self.block([sender], [receiver], hold=True)
+        self.clients.submit("append", retries=False)
+        self.clients.submit("get", retries=False)
+        # No later append overwrites a key of its own, so a server must discard it when it installs another state.
+        for key in ("x", f"k{self.views.number}"):
+            self.clients.submit("append", key, to=primary)
+        self.wait(stall_s)
+        self.await_held(fault)
+        if sender == primary:
+            self.repeat(self.distinct_messages([receiver], [primary]))
+        return fault
+
+    def promote(self, backup: str | None) -> None:
+        """Promote the backup, which receives nothing more from the primary until it knows its new role."""
+        assert self.views.backup is not None
+        fault = self.block([self.views.primary], [self.views.backup])
+        self.views.announce(self.views.backup, backup)
+        self.wait(NEWS_S)
+        self.world.lift(fault)
+        self.require_acknowledgement()
 
     def require_acknowledgement(self) -> None:
         start_s = self.world.now_s

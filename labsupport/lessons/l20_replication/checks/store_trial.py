@@ -273,6 +273,24 @@ class StoreTrial(ScriptedTrial):
         self.world.redeliver(what="earlier messages", packets=reversed(packets[:MAX_REPLAYED]))
         self.wait(CLIENT_HOP_S)
 
+    def distinct_messages(self, senders: Sequence[str], receivers: Sequence[str]) -> list[Packet]:
+        """Return the `messages` without their repetitions, which make up most of a long run."""
+        return list({(repr(one), one.in_reply_to): one for one in self.messages(senders, receivers)}.values())
+
+    def repeat(self, packets: Sequence[Packet]) -> None:
+        """Deliver late duplicates of messages in their original order, and let the responses to them arrive."""
+        self.world.redeliver(what="earlier messages", packets=packets)
+        self.wait(3 * HOP_S)
+
+    def intercept(self, senders: Sequence[str], receivers: Sequence[str], duration_s: float) -> list[Packet]:
+        """Return the messages that some servers send to others from now on, instead of delivering them."""
+        fault = self.block(senders, receivers, hold=True)
+        self.wait(duration_s)
+        held = fault.held
+        fault.held = []
+        self.world.lift(fault)
+        return held
+
     def reorder(self) -> Interference:
         """Give each message between servers a random delay."""
         return self.world.interfere(

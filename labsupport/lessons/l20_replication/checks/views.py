@@ -142,6 +142,7 @@ class ViewCheck(ScriptedTrial):
         self.wait(0.3)
         self.world.send("n1", VIEWS, ViewPing(incarnation=1, acked=self.rules.view.number))
         self.wait(SETTLE_S)
+        self.regain_roles()
 
     @situation("random silences, restarts, slow acknowledgements and late pings", requirement=5)
     @weight(7)
@@ -189,6 +190,20 @@ class ViewCheck(ScriptedTrial):
                 server.acked = self.rules.view.number
         delay_s = PING_INTERVAL_S + (OUTAGE_S if self.world.now_s < self.quiet_until_s else 0.0)
         self.world.later(delay_s, functools.partial(self.tick, name))
+
+    def regain_roles(self) -> None:
+        """Let two servers take turns as the primary. Each first fails with only the acknowledgements of old views."""
+        self.start(count=2)
+        for primary, backup in (("n1", "n2"), ("n2", "n1"), ("n1", "n2")):
+            self.servers[primary].acknowledges = False
+            self.silence(backup)
+            self.wait(0.6)
+            self.replay_pings(primary)
+            self.silence(primary)
+            self.servers[primary].acknowledges = True
+            self.wait(0.3)
+            self.silence(primary)
+            self.wait(0.6)
 
     def long_outage(self) -> None:
         """Lose all requests for long enough that a service with a second, longer timeout acts on it."""
