@@ -272,8 +272,9 @@ class MigrationCheck(StoreTrial):
         with self.blaming("handoff_not_recoverable", Symptom.STUCK, Symptom.LOST):
             store.sleep(SETTLE_S)
             store.verify()
-        for unheard in ("g1", "g2"):
-            self.return_before_confirmation(key, unheard)
+        # The confirmation is the response to a push, or a later request of the new or of the old owner.
+        for unheard, point in (("g2", 1), ("g2", 2), ("g1", 2)):
+            self.return_before_confirmation(key, unheard, point)
 
     @situation("different requests append the same value", requirement=2)
     def repeated_values(self) -> None:
@@ -369,18 +370,21 @@ class MigrationCheck(StoreTrial):
         store.retry(call, ["r2"])
         store.verify()
 
-    def return_before_confirmation(self, key: str, unheard: str) -> None:
-        """Move a shard from g1 to g2 and back, while the messages of one group to the other are delayed."""
+    def return_before_confirmation(self, key: str, unheard: str, point: int) -> None:
+        """Move a shard from g1 to g2 and back, and delay one group's messages from the handoff's request `point` on."""
         store = self.store
         delay = functools.partial(store.hold, unheard, "g1" if unheard == "g2" else "g2", one_way=True)
-        # The handoff's first request and its response get through, so the shard can arrive without a confirmation.
-        store.network.tripwire = Tripwire(["g1", "g2"], remaining=2, action=delay)
+        store.network.tripwire = Tripwire(["g1", "g2"], remaining=point, action=delay)
         for group in ("g2", "g1"):
             self.move(key, group)
             store.sleep(TOUR_STEP_S)
             store.start(self.append(key))
             store.sleep(BRIEF_WAIT_S)
         store.network.tripwire = None
+        # The requests of the second handoff overtake the confirmation of the first.
+        for rule in store.network.rules:
+            store.network.redeliver(packet for packet in reversed(rule.held) if packet.in_reply_to is None)
+        store.sleep(0.1)
         store.heal()
         store.sleep(TOUR_STEP_S)
         store.verify()

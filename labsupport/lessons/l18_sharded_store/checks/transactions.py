@@ -706,13 +706,16 @@ class TransactionCheck(StoreTrial):
         scene.resume()
 
     def exchange_shards_and_back(self, scene: Interruption) -> None:
-        """Let each participant own the other's shard, commit a transaction there, and move both shards back."""
+        """Let the participants exchange their shards twice. Each time, a transaction arrives before the shards do."""
         store = scene.store
         for owners in (("g2", "g1"), ("g1", "g2")):
+            store.cut("g1", "g2")
             for key, group in zip(scene.keys, owners, strict=True):
                 store.reconfigure("move", shard_of(key), group)
             store.sleep(TOUR_STEP_S)
-            store.execute(*(self.append(key) for key in scene.keys), router="r2")
+            scene.meanwhile(self.read_and_append(*scene.keys))
+            store.heal()
+            store.wait()
 
     def interruptions_on_three_groups(self, fault: Callable[[Deployment], None]) -> Iterator[Interruption]:
         """Return the `interruptions` of a transaction that appends to one key of each of three groups."""

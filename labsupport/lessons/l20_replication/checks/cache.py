@@ -211,7 +211,8 @@ class CacheCheck(StoreTrial):
             self.duplicate(earlier)
             self.probe(misconception="")
             self.overtake_fill_again(restarted)
-        self.require_recovery()
+            if not restarted:
+                self.require_recovery()
 
     @situation("a lease is renewed, or two caches hold leases of different ages", requirement=1)
     def several_leases(self) -> None:
@@ -414,20 +415,30 @@ class CacheCheck(StoreTrial):
             self.restart(ORIGIN)
         to_origin = self.distinct_messages(self.caches, [ORIGIN])
         to_holder = self.distinct_messages([ORIGIN], [HOLDER])
-        append = self.clients.submit("append")
-        append.on_result = functools.partial(self.clients.submit, "get", to=HOLDER, retries=False)
+        commands = self.distinct_messages(NAMES, [ORIGIN])
+        first = self.clients.submit("append")
+        first.on_result = self.read_each_cache
         self.wait(0.02)
         self.repeat(to_origin)
         if other_key:
             self.attempt("append", other_key, wait_s=0.02)
-        # A late retry of a finished append must not end the wait of this one, or let the origin grant a lease.
-        self.repeat([packet for packet in self.distinct_messages(NAMES, [ORIGIN]) if packet.at_s < append.called_s])
-        self.attempt("get", to=OTHER, wait_s=0.02)
-        self.is_answered(append)
-        self.require_result(append)
-        self.attempt("get", to=OTHER, wait_s=0.02)
+        # The end of one append, or of a finished one's late retry, must not let the origin grant a lease too early.
+        self.repeat(commands)
+        self.wait(0.02)
+        second = self.clients.submit("append")
+        second.on_result = self.read_each_cache
+        for append in (first, second):
+            self.is_answered(append)
+            self.require_result(append)
+        self.wait(4 * HOP_S)
         self.repeat(to_holder)
         self.probe(misconception="")
+
+    def read_each_cache(self) -> None:
+        """Send a get to each cache at this very moment, but leave one client idle for `probe`."""
+        for cache in (OTHER, HOLDER):
+            if len(self.clients.pending) < len(NAMES) - 1:
+                self.clients.submit("get", to=cache, retries=False)
 
     def overtake_fill_again(self, restarted: Sequence[str]) -> None:
         """Let an invalidation overtake a fill, and deliver the messages of the earlier leases between the two."""
