@@ -7,7 +7,7 @@ Source: the workload kafka of Maelstrom, https://github.com/jepsen-io/maelstrom,
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from labsupport.checkers.finding import Anomaly
@@ -30,10 +30,12 @@ N1_FAILS = Crash("n1", FAILURE_S, None)
 N2_RESTARTS = Crash("n2", 3.0, 0.5)
 BRIEF_PARTITION = Partition([["n1"]], 1.9, 0.2)
 LASTING_PARTITION = Partition([["n1"]], 2.0, None)
-# With these faults, a request at 1 s cannot reach n2, while the responses to earlier ones are still on their way to n1.
-SLOW_RESPONSES = {("n2", "n1"): Link(delay_ms=350.0, distribution="constant")}
-COPIES_LOST = Partition([["n1"]], 0.96, None, one_way=True)
-QUICK_RESTART = Crash("n1", 0.95, 0.02)  # Afterward, n1 may give its requests the same numbers again.
+# With these faults, a request at 2 s cannot reach n2, while the responses to one at 1 s are still on their way to n1.
+SLOW_RESPONSES = {("n2", "n1"): Link(delay_ms=1150.0, distribution="constant")}
+COPIES_LOST = Partition([["n1"]], 1.3, None, one_way=True)
+N1_FAILS_EARLY = Crash("n1", 2.5, None)  # All responses have arrived by then, and further retries would only cost time.
+# After a restart between the two requests, n1 may give its messages the same numbers again.
+CRASHES_AFTER_LOSS = ([N1_FAILS_EARLY], [Crash("n1", 1.95, 0.02), N1_FAILS_EARLY])
 # The requirement that each anomaly breaks. For a missing message, that depends on whether a node crashed.
 REQUIREMENT_OF = {
     "nonmonotonic send": 1,
@@ -153,8 +155,8 @@ class ReplicatedLog(Trial):
         self.send_and_poll(
             [1.0, 2.0, 3.5, AFTER_FAILOVER_S], lost, Crash("n1", 2.5, 0.1), N1_FAILS, silent=None, available_from_s=3.0
         )
-        for restarts in ([], [QUICK_RESTART]):
-            self.send_and_poll([0.7, 0.9, 1.0], COPIES_LOST, *restarts, N1_FAILS, silent=None, links=SLOW_RESPONSES)
+        for crashes in CRASHES_AFTER_LOSS:
+            self.send_and_poll([1.0, 2.0], COPIES_LOST, *crashes, N1_FAILS, silent=None, links=SLOW_RESPONSES)
 
     @situation(
         "delayed messages from n1 arrive after the failover",
@@ -199,10 +201,10 @@ class ReplicatedLog(Trial):
     @situation("a client commits while n1 is partitioned from n2, and then n1 fails", requirement=5)
     def commit_while_partitioned(self) -> None:
         self.commit_must_survive("acks_before_the_copy", Partition([["n1"]], 0.9, None), patience_s=2.5)
-        for restarts in ([], [QUICK_RESTART]):
-            self.commit_must_survive("", COPIES_LOST, *restarts, earlier={0.7: 1, 0.9: 2}, links=SLOW_RESPONSES)
+        for crashes in CRASHES_AFTER_LOSS:
+            self.commit_must_survive("", COPIES_LOST, *crashes, earlier=[2], links=SLOW_RESPONSES)
             # An earlier commit that only n1 has is no reason to acknowledge this one.
-            self.commit_must_survive("", Partition([["n1"]], 0.6, None), *restarts, earlier={0.5: 2, 0.7: 5})
+            self.commit_must_survive("", Partition([["n1"]], 0.9, None), *crashes, earlier=[5])
 
     @situation("a node crashes while saving a commit, and n1 later fails permanently", requirement=5)
     def crash_while_committing(self) -> None:
@@ -211,11 +213,10 @@ class ReplicatedLog(Trial):
             self.commit_must_survive("forgets_at_restart")
         self.dies_at = None
         for node in ("n1", "n2"):
-            self.commit_must_survive("", Crash(node, 0.8, 0.02), earlier={0.3: 1, 0.5: 2, 0.7: 3})
-        # Half of the earlier commits reach n2 after the last one, and some of them after its restart.
-        late = {("n1", "n2"): Link(straggle=0.5, straggle_ms=900.0)}
-        earlier = {0.3: 1, 0.5: 2, 0.7: 3, 0.9: 4}
-        self.commit_must_survive("", Crash("n2", 1.5, 0.02), earlier=earlier, links=late, patience_s=2.5)
+            self.commit_must_survive("", Crash(node, 3.8, 0.02), earlier=[1, 2, 3])
+        # Half of the messages arrive late, so an older commit can reach n2 after the last one and after a restart.
+        late = {("n1", "n2"): Link(straggle=0.5, straggle_ms=1800.0)}
+        self.commit_must_survive("", Crash("n2", 4.6, 0.02), earlier=[1, 2, 3], links=late)
 
     @situation("n1 restarts and is polled before it receives another message", requirement=5)
     def poll_after_restart(self) -> None:
@@ -434,14 +435,14 @@ class ReplicatedLog(Trial):
         )
 
     def commit_must_survive(
-        self, misconception: str, *plan: Planned, earlier: Mapping[float, int] | None = None, **options: Any
+        self, misconception: str, *plan: Planned, earlier: Sequence[int] = (), **options: Any
     ) -> None:
         """Commit one offset at n1. If n1 acknowledges it, require that n2 lists it after n1 has failed.
 
-        `earlier` maps the times of preceding commits to their offsets, which are not higher.
+        The offsets `earlier`, which are not higher, are committed before it, one per second.
         """
-        offsets = {**(earlier or {}), 1.0: 5}
-        steps = [(at_s, "n1", Step("commit", value={"orders": offset})) for at_s, offset in offsets.items()]
+        offsets = enumerate([*earlier, 5])
+        steps = [(1.0 + index, "n1", Step("commit", value={"orders": offset})) for index, offset in offsets]
         steps.append((FINAL_READ_S, "n2", Step("committed", value=KEYS)))
         *_, commit, listing = self.ask("kafka", 2, steps, *plan, N1_FAILS, silent=None, **options)
         self.survivor_must_reply(listing)
