@@ -245,7 +245,7 @@ class ChainCheck(StoreTrial):
 
     @situation("a long history reaches a new tail one message at a time", requirement=6)
     def slow_join(self) -> None:
-        self.start(1, spares=1, joins_again=True)
+        self.start(1, spares=1)
         for _ in range(12):
             self.complete("append")
         fault = self.block(["n1"], ["n2"], hold=True)
@@ -258,7 +258,6 @@ class ChainCheck(StoreTrial):
             self.attempt("get", wait_s=0.01)
         self.world.lift(fault)
         self.finish()
-        self.play_joins(delayed="responses")
 
     @situation("old messages and configurations arrive after a join", requirement=7)
     def late_duplicates(self) -> None:
@@ -410,7 +409,7 @@ class ChainCheck(StoreTrial):
     @situation("a removed server's messages arrive before its replacement has caught up", requirement=7)
     def former_successor(self) -> None:
         for spares in (0, 1):  # The new successor n3 is the tail already, or it joins.
-            self.start(3 - spares, spares=spares)
+            self.start(3 - spares, spares=spares, joins_again=bool(spares))
             fault = self.block(["n1", "n2"], ["n3"])
             self.attempt("append")
             self.remove("n2")
@@ -419,6 +418,7 @@ class ChainCheck(StoreTrial):
             self.duplicate(self.messages(["n2"], ["n1"]))
             self.world.lift(fault)
             self.finish()
+        self.play_joins(delayed="responses")
 
     @situation(RANDOM_CASE, requirement=3)
     @weight(12)
