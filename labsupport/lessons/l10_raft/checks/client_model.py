@@ -6,9 +6,10 @@ import contextlib
 import dataclasses
 from collections.abc import Mapping, Sequence
 
-from labsupport.lessons.l10_raft.checks.model import KEYS, Conversation, state_after
+from labsupport.lessons.l10_raft.checks.model import KEYS, STEP_S, Conversation, state_after
 from labsupport.lessons.l10_raft.checks.scripted import RaftTrial, acknowledgement
 from labsupport.lessons.l10_raft.log import Entry
+from labsupport.lessons.l10_raft.messages import InstallSnapshot
 from labsupport.lessons.l10_raft.raft import KEY_DOES_NOT_EXIST, PRECONDITION_FAILED
 from labsupport.node.messages import ERROR_CODES
 from labsupport.sim.scripted import Packet
@@ -148,6 +149,27 @@ class ClientConversation(Conversation):
             self.new_leader()
         self.catch_up()
         self.serve()
+
+    def skip_pending_entries(self) -> None:
+        """Let n1's successor commit its pending entries, and send it all but the last of them as a snapshot.
+
+        n1 never applies those entries, so their requests are still waiting when it applies the next ones.
+        """
+        with contextlib.suppress(BeyondModel):
+            self.wait(STEP_S)
+            self.win()
+            for command in (["write", "y", 1], ["cas", "x", 5, 6], ["write", "x", 2]):
+                self.request(command)
+            self.wait(ROUND_TRIP_S)
+            skipped = self.log[:-1]
+            self.leader_term = self.term + 1
+            self.leader_log = [*self.log, Entry(self.leader_term, ["write", "z", 3])]
+            self.committed = list(self.leader_log)
+            if skipped:
+                snapshot = InstallSnapshot(self.leader_term, len(skipped), skipped[-1].term, state_after(skipped))
+                self.deliver(self._leader(), snapshot)
+            self.catch_up()
+            self.serve()
 
     def serve(self) -> None:
         """Let a follower acknowledge everything, and require a reply to each request of this term."""

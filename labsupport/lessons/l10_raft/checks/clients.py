@@ -226,6 +226,7 @@ class ClientCheck(RaftTrial):
                 ),
                 about=self.sent("cas_ok", "ann"),
             )
+        ClientConversation(self, 3).skip_pending_entries()
 
     @situation(
         "clients send requests during crashes, partitions and message loss",

@@ -498,6 +498,7 @@ class PaxosCheck(DirectedTrial):
         self.must_get_reply("ann")
         self.must_get_reply("cleo")
         self.must_agree()
+        self.repeat_refusals_before_retry()
 
     @situation("a proposer is overtaken in each phase, and then continues", requirement=1)
     def overtaken_proposer(self) -> None:
@@ -709,6 +710,36 @@ class PaxosCheck(DirectedTrial):
         self.release_all()
         self.run_for(0.01)
 
+    def repeat_refusals_before_retry(self) -> None:
+        """Deliver the refusals of n1's first ballot again in a later one. They must not make n1 use that one twice.
+
+        n1 proposes blue after promises without n5, and in its next attempt the value red, which only n5 has accepted.
+        """
+        self.start_cluster(nodes=5)
+        self.isolate("n1", "n2")
+        self.hold_only("accept:n5:n3", "accept:n5:n4")
+        self.start_phase_two("n5")
+        self.isolate("n5")
+        # n1's own acceptor would remind it of the ballots that it has used.
+        stalled = ("prepare:n5:*", "accept:n5:*", "prepare:n1:n1", "accept:n1:n1")
+        self.hold_only(*stalled, "accept:n1:*")
+        self.start_proposal("n1", wait_s=SETTLE_S)
+        received = [packet for packet in self.world.packets.values() if packet.receiver == "n1"]
+        refusals = [packet for packet in received if packet.sender in ("n3", "n4")]
+        self.wait_until(lambda: self.is_accept_held("n1", value="blue"), REPLY_TIMEOUT_S / 2)
+        if refusals:  # An acceptor may also refuse in silence.
+            self.world.redeliver(what="the responses to n1's first ballot", packets=refusals)
+        self.isolate("n2")
+        self.wait_until(lambda: self.is_accept_held("n1", value="red"), REPLY_TIMEOUT_S / 2)
+        self.world.heal()
+        for held in (("red:n1:*",), ()):
+            self.hold_only(*stalled, *held)
+            self.run_for(SETTLE_S)
+        self.isolate("n1", "n2")
+        self.release_all()
+        self.propose("n4")
+        self.must_agree()
+
     def deliver_older_accept(self) -> None:
         """Isolate n3, and let n1's delayed Accept reach n2."""
         self.isolate("n3")
@@ -749,6 +780,11 @@ class PaxosCheck(DirectedTrial):
         recent = itertools.takewhile(lambda packet: packet.at_s >= since_s, reversed(self.world.packets.values()))
         accepts = (packet for packet in recent if self.role(packet) == "accept")
         return client in self.replies or any(packet.sender == node != packet.receiver for packet in accepts)
+
+    def is_accept_held(self, node: str, *, value: str) -> bool:
+        """Return whether one of a node's Accept messages with this value is held."""
+        accepts = (packet for packet in self.holding.held if packet.sender == node and self.role(packet) == "accept")
+        return any(repr(value) in str(packet.fields) for packet in accepts)
 
     def start_proposal(self, node: str, *, wait_s: float = 0.0) -> str:
         """Let the next client propose a new value, wait up to `wait_s` for a reply, and return the client's name."""

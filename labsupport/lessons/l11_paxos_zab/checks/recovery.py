@@ -11,6 +11,7 @@ import functools
 import itertools
 import json
 import random
+from collections.abc import Callable
 from typing import Any
 
 from labsupport.checks.run import production_case, situation
@@ -18,6 +19,7 @@ from labsupport.checks.trial import names_of
 from labsupport.checks.weighted import weight
 from labsupport.lessons.l11_paxos_zab.checks.directed import ELECTION_CLIENT, REUSABLE_CLIENT, DirectedTrial
 from labsupport.lessons.l11_paxos_zab.checks.invariants import ZabInvariants
+from labsupport.lessons.l11_paxos_zab.nodes import RPC_TIMEOUT_S
 from labsupport.node.trace import Event
 from labsupport.sim.evidence import Deadline, Last
 from labsupport.sim.scripted import Interference, Packet
@@ -369,6 +371,12 @@ class RecoveryCheck(DirectedTrial):
         self.world.heal()
         self.run_for(1)
         self.write_to_old_and_new_leader()
+        self.world.observers.append(ZabInvariants(self.world))
+        self.recover_again_after_rival(step=1)
+        self.world.heal()
+        self.wait(RACE_TIMEOUT_S)
+        self.make_leader("n1")
+        self.must_have_all_writes("n1")
 
     @situation("random leader changes and partitions", formerly="whatever the election says", requirement=1)
     def random_leader_changes(self) -> None:
@@ -422,6 +430,7 @@ class RecoveryCheck(DirectedTrial):
     @situation("two recoveries overlap, and each is delayed at each of its steps", requirement=5)
     def overlapping_recoveries(self) -> None:
         variants = (("n1", False), ("n3", False), ("n3", True))
+        sequels = iter(self.sequels())
         for first_step, second_step, (partner, restarts) in itertools.product((1, 2), (1, 2, 3), variants):
             self.start_cluster()
             self.world.observers.append(ZabInvariants(self.world))
@@ -438,10 +447,10 @@ class RecoveryCheck(DirectedTrial):
                 self.try_writes(("n1", f"w1{number}"), ("n2", f"w2{number}"))
                 if restarts:
                     self.reboot(partner)
-            self.world.heal()
-            self.reboot("n1", "n2")  # This ends the race, however rarely the two recoveries retry.
-            self.make_leader("n3")
-            self.must_have_all_writes(*self.nodes)
+            self.end_race()
+            if sequel := next(sequels, None):
+                sequel()
+                self.end_race()
 
     @situation("an old leader rejoins with a shorter or longer log, and the writes continue", requirement=4)
     def writes_after_diverged_logs(self) -> None:
@@ -517,7 +526,93 @@ class RecoveryCheck(DirectedTrial):
             self.make_leader(leader)
             previous = leader
 
+    # Sequels, in which n1 takes over again while messages or tasks of its earlier recovery are left
+
+    def sequels(self) -> list[Callable[[], None]]:
+        """Return the sequels. Designs differ in their number of steps, so most sequels come in several variants."""
+        sequels: list[Callable[[], None]] = [self.receive_responses_in_office]
+        for step in range(3):
+            sequels.append(functools.partial(self.recover_again_after_rival, step, restarts=step == 0))
+            sequels.append(functools.partial(self.recover_again_with_other_follower, step))
+        sequels.append(functools.partial(self.recover_again_with_other_follower, 1, pause_s=1.5 * RPC_TIMEOUT_S))
+        for step in (1, 2):
+            sequels.append(functools.partial(self.recover_again_with_uncommitted_entry, step, restarts=step == 2))
+        return sequels
+
+    def receive_responses_in_office(self) -> None:
+        """Deliver n3's responses to a recovery that has long finished, while n1 has an uncommitted entry."""
+        responses = self.lead_with_slow_follower()
+        requests = self.world.hold(what="the messages from n1", selects=lambda packet: packet.sender == "n1")
+        self.try_writes(("n1", "w31"))
+        self.deliver_responses_first(responses, requests)
+
+    def recover_again_after_rival(self, step: int, *, restarts: bool = False) -> None:
+        """Let n2 and n3 commit a write between two recoveries of n1. The log in n3's old responses lacks that write."""
+        responses = self.lead_with_slow_follower()
+        self.isolate("n1")
+        self.make_leader("n2")
+        self.try_writes(("n2", "w31"))
+        self.recover_until_step(step, responses, restarts=restarts)
+
+    def recover_again_with_uncommitted_entry(self, step: int, *, restarts: bool) -> None:
+        """Let n1 alone store a write between two recoveries. n3's old responses do not confirm that longer log."""
+        responses = self.lead_with_slow_follower()
+        self.isolate("n1")
+        self.try_writes(("n1", "w31"))
+        self.recover_until_step(step, responses, restarts=restarts)
+
+    def recover_again_with_other_follower(self, step: int, *, pause_s: float = 0.0) -> None:
+        """Interrupt n1's recovery with n3. Its retries must not disturb the next recovery, which is with n2."""
+        self.isolate("n2")
+        requests = self.hold_from_new_request(step, receiver="n3")
+        self.make_leader("n1")
+        self.wait(pause_s)  # This decides whether a retry reaches n2 early or late in the next recovery.
+        self.isolate("n3")
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "w30")
+        self.must_have_all_writes("n1", "n2")
+        self.world.heal()
+        self.world.lift(requests)
+        self.wait(0.3)
+        self.try_writes(("n1", "w31"))
+
+    def lead_with_slow_follower(self) -> Interference:
+        """Let n1 take over with n2 and receive a write. Return the fault that holds all of n3's responses."""
+        responses = self.world.hold(
+            what="the messages from n3 to n1", selects=lambda packet: (packet.sender, packet.receiver) == ("n3", "n1")
+        )
+        self.make_leader("n1")
+        self.try_writes(("n1", "w30"))
+        return responses
+
+    def recover_until_step(self, step: int, old_responses: Interference, *, restarts: bool) -> None:
+        """Start another recovery of n1, and deliver n3's old responses while n1 waits for n2 at the given step."""
+        if restarts:
+            self.reboot("n1")  # A node that numbers its attempts in memory then uses a number again.
+        self.world.cut([("n1", "n3")])
+        requests = self.hold_from_new_request(step, receiver="n2")
+        self.leader = "n1"
+        self.send_request("n1", "lead", client=ELECTION_CLIENT)
+        self.wait_until(lambda: requests.held, RECOVERY_TIMEOUT_S / 2)
+        self.wait(0.005)  # In this time, n1 receives its own response.
+        self.deliver_responses_first(old_responses, requests)
+
+    def deliver_responses_first(self, responses: Interference, requests: Interference) -> None:
+        """Deliver old responses to n1, and read from it before its own requests get through."""
+        self.world.lift(responses)
+        self.wait(0.2)
+        self.read_log("n1")
+        self.world.lift(requests)
+        self.wait(RECOVERY_TIMEOUT_S)
+
     # Sequences that several cases share
+
+    def end_race(self) -> None:
+        """Restart n1 and n2, which ends their recoveries however rarely they retry, and let n3 take over."""
+        self.world.heal()
+        self.reboot("n1", "n2")
+        self.make_leader("n3")
+        self.must_have_all_writes(*self.nodes)
 
     def start_with_committed_write(self) -> None:
         """Start a cluster in which the leader n1 has committed the write a."""
@@ -589,6 +684,26 @@ class RecoveryCheck(DirectedTrial):
             return len(types) > step
 
         return self.world.hold(what=f"the later messages from {sender} to {receiver}", selects=selects)
+
+    def hold_from_new_request(self, step: int, *, receiver: str) -> Interference:
+        """Let n1 send a node `step` requests with a new content, and hold all its messages from the next one on."""
+        link = ("n1", receiver)
+
+        def content(packet: Packet) -> str:
+            return f"{packet.sender} {packet.type} {packet.fields}"
+
+        # The retries of earlier requests are no steps of this recovery.
+        contents = {content(packet) for packet in self.world.packets.values()}
+        limit = len(contents) + step
+
+        def selects(packet: Packet) -> bool:
+            if (packet.sender, packet.receiver) != link:
+                return False
+            if packet.in_reply_to is None:
+                contents.add(content(packet))
+            return len(contents) > limit
+
+        return self.world.hold(what=f"the later messages from n1 to {receiver}", selects=selects)
 
     def run_until_any_held(self) -> bool:
         """Run until a message is held, for at most the time that a recovery may take. Return whether one is."""

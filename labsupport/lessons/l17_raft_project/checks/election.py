@@ -447,6 +447,13 @@ class ElectionCheck(Milestone):
         self.world.heal()
         group.elect()
         self._expect_stable_leader(group, misconception="")
+        # The leader steps down for the second time, and must then campaign without the votes that it has won before.
+        leader, *followers = group.elect()
+        self.world.partition(followers)
+        group.elect(followers)
+        self.world.heal()
+        group.elect()
+        group.isolate_until_campaigns(group.members)
 
     @situation("a server receives random requests from candidates and leaders", requirement=3)
     def random_requests(self) -> None:

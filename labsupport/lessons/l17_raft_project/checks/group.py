@@ -263,6 +263,17 @@ class Group:
         self.world.reached("the chosen successor leads", elected[0] == successor)
         return elected
 
+    def lead_in_turn(self) -> None:
+        """Let every member lead and serve requests, so that the next leader has the state of an earlier leadership."""
+        self.append()
+        self.read()
+        _, *followers = self.elect()
+        for successor in followers:
+            majority = self.hand_over(successor)
+            self.append(majority)
+            self.read(majority)
+            self.world.heal()
+
     def isolate_until_campaigns(self, members: Sequence[str]) -> None:
         """Isolate all servers, and require each of these members to try to reach the servers of its configuration."""
         self.world.partition()

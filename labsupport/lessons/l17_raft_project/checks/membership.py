@@ -31,7 +31,7 @@ from labsupport.lessons.l17_raft_project.checks.walks import (
 from labsupport.lessons.l17_raft_project.contract import AddServer, RemoveServer
 from labsupport.sim.core import Violated
 from labsupport.sim.evidence import Deadline, Last
-from labsupport.sim.scripted import BrokenInvariant
+from labsupport.sim.scripted import BrokenInvariant, Packet
 
 
 def _changes_around(member: str) -> list[AddServer | RemoveServer]:
@@ -172,19 +172,29 @@ class MembershipCheck(Milestone):
     @situation("a new leader is asked for a change before it has committed an entry", requirement=4)
     def change_before_first_commit(self) -> None:
         for is_addition in (True, False):
-            self._change_before_first_commit(is_addition)
-
-    def _change_before_first_commit(self, is_addition: bool) -> None:
+            self._change_before_first_commit(self.start(4, "FirstGroup"), is_addition)
+        # A commit in its earlier term does not allow a re-elected leader to make a change.
         group = self.start(4, "FirstGroup")
+        group.lead_in_turn()
+        self._change_before_first_commit(group, is_addition=False, with_heartbeats=True)
+
+    def _change_before_first_commit(self, group: Group, is_addition: bool, with_heartbeats: bool = False) -> None:
+        """Keep the next leader from committing. Some designs reveal their no-op only after a rejected heartbeat."""
+
+        def is_dropped(packet: Packet) -> bool:
+            if packet.type != "append_entries" or packet.receiver not in followers:
+                return False
+            return bool(packet.fields["entries"]) or not with_heartbeats
+
         group.append()
         old_leader, *followers = group.elect()
         self.world.crash(old_leader)
-        fault = self.world.drop(
-            what=f"append_entries to {listed(followers)}",
-            selects=lambda packet: packet.type == "append_entries" and packet.receiver in followers,
-        )
+        what = "new entries" if with_heartbeats else "append_entries"
+        fault = self.world.drop(what=f"{what} to {listed(followers)}", selects=is_dropped)
         group.wait_until(lambda: group.leader(followers), 3 * ELECTION_WINDOW_S)
         self.world.reached("a new leader is elected", group.leader(followers))
+        if with_heartbeats:
+            group.wait(ROUND_TRIP_S)
         request = AddServer("n4") if is_addition else RemoveServer(old_leader)
         group.clients.request("c1", group.leader(followers) or followers[0], request)
         group.wait(0.12)
@@ -235,27 +245,41 @@ class MembershipCheck(Milestone):
 
     @situation("an uncommitted configuration entry is overwritten", requirement=2)
     def uncommitted_configuration_overwritten(self) -> None:
-        self._overwrite_configuration("FirstGroup", misconception="configuration_not_rolled_back")
+        group = self.start(4, "FirstGroup")
+        self._overwrite_configuration(group, misconception="configuration_not_rolled_back")
+        self._change_after_lost_change(group)
+
+    def _change_after_lost_change(self, group: Group) -> None:
+        """Request another change from a re-elected leader, which must not still wait for its overwritten one."""
+        monitor = group.monitor
+        latest = monitor.leaderships[max(monitor.leaderships)]
+        # A request that has never reached the log may still be waiting, and a committed one has changed the members.
+        was_appended = any("members" in entry for entry in monitor.seen.entries.values())
+        if was_appended and monitor.members(latest.end) == set(group.members):
+            follower, removed = sorted(group.others(latest.server), key=group.has_caught_up, reverse=True)
+            self.world.partition([latest.server, follower])
+            with self.citing("retried change", Rule.PROGRESS):
+                self._change(group, RemoveServer(removed), [latest.server, follower])
 
     @situation("a server takes a snapshot while its configuration entry is uncommitted", requirement=2)
     def snapshot_with_uncommitted_configuration(self) -> None:
         # A design may compact only at twice the threshold, send few entries at once, or let new servers catch up first.
         loads = ((1, SMALL_THRESHOLD - 1), (1, MAX_STORED_COMMANDS), (SMALL_THRESHOLD - 2, 3))
         for (committed, pending), is_addition in itertools.product(loads, (True, False)):
-            has_compacted = self._overwrite_configuration("CompactingGroup", "", committed, pending, is_addition)
+            group = self.start(4, "CompactingGroup")
+            has_compacted = self._overwrite_configuration(group, "", committed, pending, is_addition)
             if self.world.reached("the leader compacts its log before the configuration commits", has_compacted):
                 return
 
     def _overwrite_configuration(
         self,
-        variant: str,
+        group: Group,
         misconception: str,
         committed: int = 1,
         pending: int = SMALL_THRESHOLD - 1,
         is_addition: bool = True,
     ) -> bool:
         """Replace a leader's uncommitted configuration. Return whether it compacted its log while it had that entry."""
-        group = self.start(4, variant)
         group.append(count=committed)
         leader, *followers = group.elect()
         # The followers store some entries, but the leader commits them only after it has appended the configuration.

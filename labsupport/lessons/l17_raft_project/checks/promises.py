@@ -67,7 +67,7 @@ def record(group: Group, finish: Callable[[Group, str], None]) -> Recording:
     leader, *followers = group.elect()
     deposed = group.monitor.leaderships[max(group.monitor.leaderships)]
     group.world.partition(followers)
-    group.submit(leader, 2)
+    group.submit(leader, 2 * ENTRIES_TO_FORCE_SNAPSHOT)  # These entries reach beyond the first snapshots.
     group.append(followers, count=ENTRIES_TO_FORCE_SNAPSHOT)
     group.world.heal()
     group.catch_up(leader)

@@ -95,9 +95,10 @@ class ReplicationCheck(Milestone):
         group.append()
         self._expect_hint(group)
 
-    def _expect_hint(self, group: Group) -> None:
+    def _expect_hint(self, group: Group, position: int = 1) -> None:
         group.wait(0.5)
-        leader, _, follower = group.elect()
+        leader, *followers = group.elect()
+        follower = followers[position]
         (attempt,) = group.submit(follower)
         group.wait_until(lambda: attempt.response, REQUEST_TIMEOUT_S)
         hint = attempt.response and attempt.response.fields.get("leader_hint")
@@ -277,6 +278,28 @@ class ReplicationCheck(Milestone):
         group.append(followers)
         self.world.end_faults()
         group.catch_up(leader)
+        self._depose_amid_requests(group)
+
+    def _depose_amid_requests(self, group: Group) -> None:
+        """Depose a leader while it may be collecting requests for a batch. It then follows, and leads again."""
+        leader, *followers = group.elect()
+        self.world.partition(followers)
+        with group.reassuring(leader):
+            group.append(followers)
+            # The requests take longer to arrive than they are apart, so the news comes right after one of them.
+            for _ in range(6):
+                group.submit(leader)
+                group.wait(0.001)
+        if news := group.sent("append_entries", to=leader)[-1:]:
+            self.world.redeliver(what=f"append_entries to {leader}", packets=news)
+        group.wait(ROUND_TRIP_S)
+        group.isolate_until_campaigns([leader])
+        self.world.heal()
+        group.append(group.hand_over(leader))
+        self.world.heal()
+        group.elect()
+        for position in (0, 1):
+            self._expect_hint(group, position)
 
     @situation("an entry is overwritten on its leader, and then committed from a follower's log", requirement=3)
     def overwritten_entry_survives_on_follower(self) -> None:
@@ -305,10 +328,14 @@ class ReplicationCheck(Milestone):
     def read_at_new_leader(self) -> None:
         # A follower with a backlog can confirm the leadership before it has received the new leader's first entry.
         for backlog in (0, LONG_BACKLOG):
-            self._read_after_failover(backlog)
+            self._read_after_failover(self.start(), backlog)
+        # A commit in its earlier term does not tell a re-elected leader the commit index.
+        for backlog in (0, LONG_BACKLOG):
+            group = self.start()
+            group.lead_in_turn()
+            self._read_after_failover(group, backlog)
 
-    def _read_after_failover(self, backlog: int) -> None:
-        group = self.start()
+    def _read_after_failover(self, group: Group, backlog: int) -> None:
         group.append()
         leader, *followers = group.elect()
         if backlog:

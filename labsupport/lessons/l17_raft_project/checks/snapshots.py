@@ -61,6 +61,7 @@ class SnapshotCheck(Milestone):
         ):
             group.catch_up(laggard)
         self.world.reached(SNAPSHOT_GOAL, group.sent("install_snapshot", to=laggard))
+        self._transfer_again(group, laggard)
 
     @situation("an election starts when no entry follows a snapshot", requirement=5)
     def election_after_compaction(self) -> None:
@@ -98,6 +99,23 @@ class SnapshotCheck(Milestone):
         self.world.heal()
         group.append(group.hand_over(laggard))
         self.world.reached(SNAPSHOT_GOAL, group.sent("install_snapshot", to=laggard))
+
+    def _transfer_again(self, group: Group, laggard: str) -> None:
+        """Let a follower need a second snapshot, which arrives after a duplicate of only a part of the first."""
+        leader, *_ = group.elect()
+        if leader == laggard:
+            return
+        old_chunks = group.transfer_of(group.sent("install_snapshot", to=laggard))
+        majority = group.others(laggard)
+        self.world.hold_timers(laggard)  # An election would replace the leader that has sent the first snapshot.
+        self.world.partition(majority)
+        group.append(majority, count=ENTRIES_TO_FORCE_SNAPSHOT)
+        if len(old_chunks) > 1:
+            self.world.redeliver(what=f"a part of the first snapshot to {laggard}", packets=old_chunks[1:])
+        self.world.heal()
+        group.catch_up_on_heartbeats(laggard)
+        self.world.release_timers(laggard)
+        group.expect_applied()
 
     def _leave_behind(self, group: Group) -> list[str]:
         """Partition one follower while the others compact their logs. Return the leader and both followers."""
