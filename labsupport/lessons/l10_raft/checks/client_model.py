@@ -167,7 +167,9 @@ class ClientConversation(Conversation):
             self.committed = list(self.leader_log)
             if skipped:
                 snapshot = InstallSnapshot(self.leader_term, len(skipped), skipped[-1].term, state_after(skipped))
-                self.deliver(self._leader(), snapshot)
+                # `deliver` might restart n1 afterward, which would end the requests.
+                self.exchange(self._leader(), snapshot)
+                self._commit(len(skipped))
             self.catch_up()
             self.serve()
 
