@@ -416,6 +416,18 @@ class ElectionCheck(Milestone):
                 response = RequestVoteResponse(request.fields["term"], vote_granted=request.receiver == voter)
                 self.world.respond(request, response)
             group.wait(ROUND_TRIP_S)
+        self._grant_votes_after_later_term()
+
+    def _grant_votes_after_later_term(self) -> None:
+        """End a candidacy with a refusal from a later term, right before the votes of a majority arrive."""
+        group = self.start_candidate(3)
+        if self.await_candidacy(group):
+            for voter, is_granted in (("n3", False), ("n2", True)):
+                for request in group.sent("request_vote", to=voter)[-1:]:
+                    term = request.fields["term"] + (0 if is_granted else 1)
+                    self.world.respond(request, RequestVoteResponse(term, vote_granted=is_granted))
+                group.wait(0.001)
+            group.wait(ROUND_TRIP_S)
 
     @situation("six servers are split into two halves, and a group has only two servers", requirement=4)
     def even_groups(self) -> None:

@@ -395,11 +395,19 @@ class ReplicationCheck(Milestone):
 
     @situation("a re-elected leader receives acknowledgements from its earlier term", requirement=6)
     def stale_acknowledgements(self) -> None:
+        # A design may put requests that arrive together into one entry, whose index the next term soon passes.
+        for pause_s in (0.0, 0.01):
+            self._acknowledge_in_earlier_term(pause_s)
+
+    def _acknowledge_in_earlier_term(self, pause_s: float) -> None:
         group = self.start(5)
         group.append()
         leader, witness, *majority = group.elect()
         self.world.partition([leader, witness], majority)
-        group.submit(leader, 12)
+        for _ in range(12):
+            group.submit(leader)
+            if pause_s:
+                group.wait(pause_s)
         group.append(majority)
         old_responses = group.sent("append_entries_response", by=witness, to=leader)
         self.world.partition([leader, *majority])
