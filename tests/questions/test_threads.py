@@ -1,7 +1,10 @@
 """A test fails with the threads that it starts, and with no others, in the grader and in the learner's own check."""
 
+from unittest import mock
+
 import pytest
 
+from labsupport.grading.execution.causes import reason_for_review
 from tests.questions.authoring import NAME, answered, code, grade, hidden, labsupport, save, solution
 from tests.questions.marking import Quiz
 
@@ -52,6 +55,17 @@ def test_the_verdict_names_the_threads_exception_unless_the_test_is_hidden(tmp_p
     assert "KeyError" in verdict.summary
     [[(verdict, _)]] = quiz.judged(quiz.filled("def take(key): return {1: 1}[key]"))
     assert "a hidden test raised KeyError" in verdict.summary and "a-secret" not in repr(verdict)
+
+
+@pytest.mark.parametrize("deep", ["assert take(50_000)", hidden("assert take(50_000)")])
+def test_a_thread_that_overflows_its_stack_goes_to_the_review(tmp_path, forks, deep):
+    answer = """sys.setrecursionlimit(10**6)
+def take(n):
+    depth = functools.cache(lambda n: n and 1 + depth(n - 1))
+    return in_thread(lambda: depth(n)) or 1"""
+    quiz = Quiz(tmp_path, [GIVEN, solution("def take(n): return 1"), f"assert take(1)\n{deep}"], forks)
+    [[(verdict, _)]] = quiz.judged(quiz.filled(answer))
+    assert "overflowed its stack" in reason_for_review(verdict, mock.Mock())
 
 
 def test_the_sandbox_has_room_for_many_threads_and_for_deep_recursion_in_one(tmp_path):
