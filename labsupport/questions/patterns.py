@@ -6,9 +6,12 @@ import fnmatch
 import re
 from collections.abc import Iterator, Sequence
 
-STRING = re.compile(r"""(?P<call>(?:join|Path)\(\s*)?[rf]{0,2}(?P<quote>["'])(?P<text>[^"'\n]*)(?P=quote)""")
+STRING = re.compile(r"""(?P<call>(?:join|Path)\(\s*)?[rf]{0,2}(?P<quote>["'])(?P<text>.*?)(?P=quote)""")
 # This stands between two strings that are parts of one path. In the arguments of `join` or `Path`, so does a comma.
 JOINT = re.compile(r"\)?\s*(?:/|\.glob\(|\.joinpath\()\s*")
+COMPUTED_PART = re.compile(r" *\+[^+,\n]+\+ *")  # This stands between the strings of "n" + str(i) + ".log".
+# `rglob` on a folder that is spelled out is `glob` with "**/" in front.
+RGLOB = re.compile(r"""((?:["']\)|Path\(\))\.)rglob(\(\s*[rf]{0,2}["'])""")
 SHELL_ARGUMENTS = re.compile(r"^[ \t]*[!%]\S*(.*)", re.MULTILINE)
 PLACEHOLDER = re.compile(r"\{[^{}]*\}|%\d*[sd]")
 COMPUTED_FOLDER = re.compile(r"^\{[^{}]*\}/")
@@ -21,6 +24,7 @@ class Patterns:
     """The strings of some code, read as paths. A path may be joined from several, and a placeholder is like `*`."""
 
     def __init__(self, code: str) -> None:
+        code = RGLOB.sub(r"\1glob\2**/", code)
         self._paths = {parts for text in _strings(code) if (parts := _parts(text))}
         self._enters_subfolders = bool(ENTERS_SUBFOLDERS.search(code))
 
@@ -47,6 +51,7 @@ class Patterns:
 def _strings(code: str) -> list[str]:
     """Return the code's strings and shell arguments. Strings that it visibly joins to a path count as one."""
     strings: list[str] = []
+    inner: list[str] = []  # An f-string's placeholders may have strings of their own.
     end = 0
     is_in_join = False
     for found in STRING.finditer(code):
@@ -54,11 +59,14 @@ def _strings(code: str) -> list[str]:
         if strings and (JOINT.fullmatch(gap) or (is_in_join and gap.strip() == ",")):
             strings[-1] += f"/{found['text']}"
             is_in_join &= gap.strip() == ","
+        elif strings and COMPUTED_PART.fullmatch(gap):
+            strings += [found["text"], strings[-1] + "{}" + found["text"]]  # The computed part may be a slash.
         else:
             strings.append(found["text"])
             is_in_join = bool(found["call"])
+        inner += _strings(found["text"])
         end = found.end()
-    return strings + " ".join(SHELL_ARGUMENTS.findall(code)).split()
+    return strings + inner + " ".join(SHELL_ARGUMENTS.findall(code)).split()
 
 
 def _parts(text: str) -> tuple[str, ...]:
