@@ -45,6 +45,7 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
     copies = question_files.copies(root)
     own = {name: path for name, path in beside.listed(lessons).items() if name not in copies}
     initial = {name: path for name, path in own.items() if f"lessons/{name}" in named.ever}
+    for_patterns = {name for name in (*own, *copies) if f"lessons/{name}" in named.ever}
     private = beside.listed(root / "solutions")
     folders = list(_lesson_folders(root))
     written_by_any = question_files.outputs(folders)
@@ -58,9 +59,9 @@ def outdated(root: Path, named: Names = NOTHING) -> dict[Path, bytes | None]:
             cells = conversion.cells_of(solved.text)
             if solved.public.questions:  # A misspelled marker must not bring hidden tests into the stored file.
                 conversion.require_supported(cells)
-            used = (
-                question_files.find(solved, cells, root, own, initial) if solved.public.questions else Files({}, {}, {})
-            )
+            used = Files({}, {}, {})
+            if solved.public.questions:
+                used = question_files.find(solved, cells, root, own, for_patterns)
             outputs = written_by_any & set().union(*used)
             used = used.without(outputs, initial)
             question_files.require_fit(used, root, named.ever)

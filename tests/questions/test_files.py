@@ -96,6 +96,13 @@ def test_a_pattern_or_a_package_brings_only_named_files(tmp_path, capsys):
     assert "which their code may read: run-marks.csv\n" in capsys.readouterr().out
 
 
+def test_a_pattern_brings_a_named_file_that_an_earlier_release_has_copied(tmp_path):
+    release(tmp_path, ["open('logs/1.log')", ESSAY], {"solutions/logs/1.log": "1", "solutions/logs/2.log": "2"})
+    for _ in range(2):
+        assert release(tmp_path, ["os.listdir('logs')", ESSAY], {}, named=["lessons/logs/1.log"]) == {"logs/1.log": "1"}
+        assert handed(tmp_path) == {"logs/1.log"}
+
+
 def test_hidden_tests_get_their_own_folder_and_see_the_learners_folder_as_learners_do(tmp_path):
     names = ["lessons/logs/1.log", "lessons/logs/marks.csv", "solutions/logs/notes.txt", "solutions/more/2.log"]
     tests = "assert count('logs') == 1\n" + hidden("assert count('more') == 1")
