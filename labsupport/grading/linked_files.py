@@ -5,6 +5,7 @@ Pictures in or below the notebook's folder do. Any other file may be private or 
 
 from __future__ import annotations
 
+import collections
 import os
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -40,11 +41,11 @@ def pictures(packed: Mapping[Path, Lesson], left_out: dict[Path, str]) -> list[P
 
 
 def _linked_by_learner(notebook: Path, lesson: Lesson) -> Iterator[Path]:
-    """Yield the files and the missing pictures that the notebook links to, unless the lesson's own text does too."""
+    """Yield the files and the missing pictures that the notebook links to more often than the lesson's own text."""
     original = conversion.unedited(lesson)
-    given = set(_links(original)) if original else set()
-    for link in _links(notebook.read_bytes()):
-        if link in given or link.lower().startswith(NO_FILE):
+    given = collections.Counter(_links(original) if original else ())
+    for link in collections.Counter(_links(notebook.read_bytes())) - given:
+        if link.lower().startswith(NO_FILE):
             continue
         path = Path(os.path.abspath(notebook.parent / link.removeprefix("file://")))
         # Prose such as "[1]: Lamport" looks like a link too, and leads to no file.

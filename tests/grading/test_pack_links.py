@@ -2,6 +2,7 @@
 
 import json
 import random
+import types
 import urllib.parse
 import zipfile
 
@@ -78,6 +79,16 @@ def test_a_file_of_the_edition_is_the_learners_only_once_they_have_changed_it(tm
     monkeypatch.setattr(linked_files, "locations", type(locations)("locations"))
     linked_files.locations.COURSE = tmp_path
     assert pack(capsys) == ({"lessons/sheet.png"}, set())
+
+
+@pytest.mark.parametrize(("own", "packed"), [("", set()), ("See ![](sketch.png)", {"lessons/sketch.png"})])
+def test_a_picture_is_the_learners_even_if_the_lesson_suggests_its_name(tmp_path, capsys, monkeypatch, own, packed):
+    write(tmp_path, {"lessons/sketch.png": "a picture"})
+    with_text(tmp_path, "Draw [a sketch](sketch.png).")
+    original = (tmp_path / START).read_bytes()
+    monkeypatch.setattr(linked_files, "conversion", types.SimpleNamespace(unedited=lambda lesson: original))
+    with_text(tmp_path, f"Draw [a sketch](sketch.png). {own}")
+    assert pack(capsys) == (packed, set())
 
 
 @pytest.mark.parametrize("words", [["week-01"], ["Week-01"], ["00", "project"], ["00,project"]])
