@@ -98,7 +98,8 @@ class Selection:
             if questions := record_of(lesson).questions:
                 used |= named & {f"lessons/{name}" for name in questions[0].files}
             elif solved.is_file():
-                used |= Text.of_solved(file_of(lesson), solved.read_bytes()).reaches(named)
+                code = Text.of_solved(file_of(lesson), solved.read_bytes())
+                used |= code.uses(named) | code.reaches(named)
         has_questions = {file_of(one) for one in self._lessons if record_of(one).questions}
         for text in _texts(self.files, used) if used else ():
             used -= text.links()

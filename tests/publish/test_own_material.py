@@ -91,6 +91,16 @@ def test_over_renewals_learners_get_only_the_named_notebooks_and_their_listed_fi
         assert ("kept back" in output) == (files != listed)
 
 
+def test_a_listed_module_waits_for_the_notebook_without_questions_that_imports_it(course, command):  # noqa: F811
+    save(course / "ours/solutions/70_reading.ipynb", [text("# Reading"), "import draft"])
+    lesson = b"from labsupport.checks.exercise import Lesson\nLESSON = Lesson('Reading', '70_reading', ())"
+    write(course / "ours/lessons", {"draft.py": b"", "lab_checks/l70_reading/lesson.py": lesson})
+    write(course / "ours", {selection.LIST: b"lessons/draft.py"})
+    for number in ("00", "70"):
+        command(f"release --for-learners edition --extra ours --lessons {number}")
+        assert (course / "edition/lessons/draft.py").exists() == (number == "70")
+
+
 def warnings_in(output):
     """Return the warnings, apart from those about the course's files that this small copy of it lacks."""
     lines = [line for line in output.splitlines() if line.startswith("warning")]
