@@ -53,7 +53,7 @@ def warnings(shelf: Shelf, files: Mapping[str, bytes]) -> Iterator[str]:
         for name in sorted(linked - outputs - created):
             yield f"warning: {text.name} links to {name}, which learners lack; {_advice(name, private, shelf)}"
         for name in sorted(read - linked - outputs):
-            yield f"warning: {text.name} reads {name}, which learners lack; {_advice(name, private, shelf)}"
+            yield f"warning: {text.name} uses {name}, which learners lack; {_advice(name, private, shelf)}"
         for names in selection.by_folder(matched - linked - outputs):
             yield (
                 f"warning: {text.name} may read {names}, which only solutions/ has; if learners should get such a "
@@ -80,8 +80,8 @@ def _with_solutions(text: Text, shelf: Shelf) -> Text:
 
 
 def _advice(name: str, private: Collection[str], shelf: Shelf) -> str:
-    if name in private:
-        return f"if they should get the file in solutions/, save it as {name}"
+    if name in private:  # Only a run could tell whether a call such as `draw("plot.png")` reads or writes.
+        return f"if they should get the file in solutions/, save it as {name}; if the code writes it, delete it there"
     if any(one.startswith(f"{name}/") for one in (*private, *shelf.paths)):
         return f"save the folder's files in {name}/, and name each in {selection.LIST}"
     if name.partition("/")[0] in shipped.FOLDERS:

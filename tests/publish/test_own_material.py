@@ -137,6 +137,15 @@ def test_no_warning_concerns_another_host_an_output_or_text_that_learners_lack(c
     assert warnings_in(command("release --for-learners edition --lessons 00")) == []
 
 
+def test_the_warning_about_a_helpers_output_says_how_to_end_it(course, command):  # noqa: F811
+    write(course / "solutions", {"plot.png": b""})
+    append(course / SOLVED, code_cell("a", "draw('plot.png')"))
+    [line] = warnings_in(command("release"))
+    assert "if the code writes it, delete it there" in line and "reads" not in line
+    (course / "solutions/plot.png").unlink()
+    assert warnings_in(command("release")) == []
+
+
 def test_one_command_releases_an_edited_lesson_with_ones_own_but_replaces_no_rehearsal(course, command):  # noqa: F811
     save(course / "ours/solutions" / NAME, [ESSAY])
     words = "release --for-learners edition --extra ours --lessons 00,60"
