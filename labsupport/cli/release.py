@@ -32,8 +32,8 @@ def main(arguments: argparse.Namespace) -> int:
     if arguments.extra:
         root = arguments.extra.resolve()
         conflicts.require_resolved(root)
-        if arguments.for_learners and not arguments.check:
-            release.follow_course()
+        if arguments.for_learners:
+            release.follow_course(may_write=not arguments.check)
         choice = release.included(arguments, root)
         listed = selection.listed(Shelf(release.ROOT, root))
         if not arguments.for_learners and choice.named - listed:  # It can still confirm a listed file's change.

@@ -17,8 +17,8 @@ from labsupport.notebook import progress
 from labsupport.publish import edition, package, questions, selection, shipped
 from labsupport.view.course_map import CourseMap
 from labsupport.view.tour_map import TourMap
-from tests.publish.editing import append, change, text_cell
-from tests.publish.test_edits import GENERATED, SOLVED, course  # noqa: F401
+from tests.publish.editing import append, change, delete, text_cell
+from tests.publish.test_edits import GENERATED, SECOND_EXERCISE, SOLVED, course  # noqa: F401
 from tests.publish.test_selection import code_cell, write
 from tests.questions.authoring import NAME, save, solution, text
 
@@ -154,6 +154,14 @@ def test_one_command_releases_an_edited_lesson_with_ones_own_but_replaces_no_reh
     append(course / SOLVED, text_cell("ours", "Our campus"))
     assert warnings_in(command(words)) == [] and "Our campus" in (course / GENERATED).read_text()
     assert any("answer = 1" in path.read_text() for path in course.glob("backups/**/*.ipynb"))
+
+
+def test_check_builds_no_edition_from_an_outdated_list_of_exercises(course, command):  # noqa: F811
+    save(course / "ours/solutions" / NAME, [ESSAY])
+    command("release --extra ours")
+    delete(course / SOLVED, *SECOND_EXERCISE)
+    assert "without --check" in command("release --check --for-learners edition --extra ours", status=2)
+    assert not (course / "edition").exists()
 
 
 def test_learners_see_the_deadlines_but_no_extension(course, command, monkeypatch):  # noqa: F811
