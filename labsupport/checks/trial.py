@@ -82,7 +82,6 @@ SEEDS = 10**6  # The seed of each simulation is chosen at random below this numb
 # Correct answers stay below a third of this limit.
 MAX_EVENTS_PER_S = 8_000
 MAX_EVIDENCE_LINES = 28  # A verdict shows this many notes, and this many events before an exception.
-# These kinds of trace events describe faults. A verdict shows them along with the events that a test case selects.
 
 Nodes = int | Iterable[str] | Mapping[str, type[Node]]
 
