@@ -17,8 +17,8 @@ from labsupport.notebook import progress
 from labsupport.publish import edition, package, questions, selection, shipped
 from labsupport.view.course_map import CourseMap
 from labsupport.view.tour_map import TourMap
-from tests.publish.editing import append, change, text_cell
-from tests.publish.test_edits import GENERATED, SOLVED, course  # noqa: F401
+from tests.publish.editing import append, change, delete, text_cell
+from tests.publish.test_edits import GENERATED, SECOND_EXERCISE, SOLVED, course  # noqa: F401
 from tests.publish.test_selection import code_cell, write
 from tests.questions.authoring import NAME, save, solution, text
 
@@ -91,6 +91,16 @@ def test_over_renewals_learners_get_only_the_named_notebooks_and_their_listed_fi
         assert ("kept back" in output) == (files != listed)
 
 
+def test_a_listed_module_waits_for_the_notebook_without_questions_that_imports_it(course, command):  # noqa: F811
+    save(course / "ours/solutions/70_reading.ipynb", [text("# Reading"), "import draft"])
+    lesson = b"from labsupport.checks.exercise import Lesson\nLESSON = Lesson('Reading', '70_reading', ())"
+    write(course / "ours/lessons", {"draft.py": b"", "lab_checks/l70_reading/lesson.py": lesson})
+    write(course / "ours", {selection.LIST: b"lessons/draft.py"})
+    for number in ("00", "70"):
+        command(f"release --for-learners edition --extra ours --lessons {number}")
+        assert (course / "edition/lessons/draft.py").exists() == (number == "70")
+
+
 def warnings_in(output):
     """Return the warnings, apart from those about the course's files that this small copy of it lacks."""
     lines = [line for line in output.splitlines() if line.startswith("warning")]
@@ -127,6 +137,15 @@ def test_no_warning_concerns_another_host_an_output_or_text_that_learners_lack(c
     assert warnings_in(command("release --for-learners edition --lessons 00")) == []
 
 
+def test_the_warning_about_a_helpers_output_says_how_to_end_it(course, command):  # noqa: F811
+    write(course / "solutions", {"plot.png": b""})
+    append(course / SOLVED, code_cell("a", "draw('plot.png')"))
+    [line] = warnings_in(command("release"))
+    assert "if the code writes it, delete it there" in line and "reads" not in line
+    (course / "solutions/plot.png").unlink()
+    assert warnings_in(command("release")) == []
+
+
 def test_one_command_releases_an_edited_lesson_with_ones_own_but_replaces_no_rehearsal(course, command):  # noqa: F811
     save(course / "ours/solutions" / NAME, [ESSAY])
     words = "release --for-learners edition --extra ours --lessons 00,60"
@@ -135,6 +154,14 @@ def test_one_command_releases_an_edited_lesson_with_ones_own_but_replaces_no_reh
     append(course / SOLVED, text_cell("ours", "Our campus"))
     assert warnings_in(command(words)) == [] and "Our campus" in (course / GENERATED).read_text()
     assert any("answer = 1" in path.read_text() for path in course.glob("backups/**/*.ipynb"))
+
+
+def test_check_builds_no_edition_from_an_outdated_list_of_exercises(course, command):  # noqa: F811
+    save(course / "ours/solutions" / NAME, [ESSAY])
+    command("release --extra ours")
+    delete(course / SOLVED, *SECOND_EXERCISE)
+    assert "without --check" in command("release --check --for-learners edition --extra ours", status=2)
+    assert not (course / "edition").exists()
 
 
 def test_learners_see_the_deadlines_but_no_extension(course, command, monkeypatch):  # noqa: F811
