@@ -37,6 +37,7 @@ def warnings(shelf: Shelf, files: Mapping[str, bytes]) -> Iterator[str]:
     absent = {name for name in private.keys() - present if not selection.COMPILED.search(name)}
     has_questions = {selection.file_of(one) for one in catalogue.lessons() if selection.record_of(one).questions}
     texts = [Text.of(name, files[name]) for name in sorted(files) if not references.is_courses_code(name)]
+    texts = [text for text in texts if text.prose or "/" in text.name]  # No cell runs a program at the course's top.
     written: set[str] | None = None
     for text in texts:
         linked = _targets(text) - present
@@ -56,7 +57,7 @@ def warnings(shelf: Shelf, files: Mapping[str, bytes]) -> Iterator[str]:
             yield f"warning: {text.name} uses {name}, which learners lack; {_advice(name, private, shelf)}"
         for names in selection.by_folder(matched - linked - outputs):
             yield (
-                f"warning: {text.name} may read {names}, which only solutions/ has; if learners should get such a "
+                f"warning: {text.name} may read {names}, which learners lack; only if they should get such a "
                 f"file, save it in lessons/, and name it in {selection.LIST}"
             )
 

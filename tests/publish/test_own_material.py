@@ -137,6 +137,11 @@ def test_no_warning_concerns_another_host_an_output_or_text_that_learners_lack(c
     assert warnings_in(command("release --for-learners edition --lessons 00")) == []
 
 
+def test_the_courses_plugin_is_not_blamed_for_a_folder_that_one_of_its_strings_names(course, command):  # noqa: F811
+    write(course, {"pytest_labsupport.py": b'folders.mktemp("logs")', "solutions/logs/marks.csv": b"private"})
+    assert warnings_in(command("release --for-learners edition --lessons 00")) == []
+
+
 def test_the_warning_about_a_helpers_output_says_how_to_end_it(course, command):  # noqa: F811
     write(course / "solutions", {"plot.png": b""})
     append(course / SOLVED, code_cell("a", "draw('plot.png')"))
