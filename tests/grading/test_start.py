@@ -86,3 +86,9 @@ def test_the_reports_that_a_run_keeps_equal_those_that_it_would_write(grade, mon
         kept = reports(change())
         (out / record_paths.STAMPS).unlink()
         assert reports(grade()) == kept
+
+
+def test_running_a_check_does_not_import_the_decoders_of_every_protocol():
+    program = "import sys, labsupport.checks.run; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True).split()
+    assert "labsupport.observe.wiretap" not in loaded

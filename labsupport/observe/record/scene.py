@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from labsupport.observe.child import Child
     from labsupport.observe.child.failures import EndedProcess
     from labsupport.observe.child.reports import Frame
-from labsupport.observe.wiretap import WireEvent, Wiretap
+    from labsupport.observe.wiretap import WireEvent, Wiretap
 
 # This names the event that a verdict is about. See the argument `at` of `Stage.must`.
 Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
