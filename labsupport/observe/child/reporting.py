@@ -44,13 +44,23 @@ class Tell:
     def __init__(self, fd: int) -> None:
         self._stream = os.fdopen(fd, "w", encoding="utf-8")
         self._lock = threading.RLock()  # The lock is reentrant because a signal handler can interrupt `send`.
+        self._unsent: list[str] = []
 
     def send(self, report: reports.Report) -> None:
-        """Write one report."""
+        """Write one report. If a signal handler has interrupted another `send`, that one writes it afterward."""
         line = reports.encode(report)
         with self._lock:
-            self._stream.write(line + "\n")
-            self._stream.flush()
+            if self._unsent:  # Entering the stream again would raise an exception in the learner's code.
+                self._unsent.append(line)
+                return
+            try:
+                self._unsent.append(line)
+                while self._unsent:
+                    self._stream.write(self._unsent[0] + "\n")
+                    self._stream.flush()
+                    del self._unsent[0]
+            finally:
+                self._unsent.clear()
 
     def __call__(self, event: str, **fields: Any) -> None:
         self.send(reports.Event(event, fields))
