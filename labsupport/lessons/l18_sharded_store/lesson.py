@@ -452,11 +452,13 @@ LESSON = Lesson(
                     4,
                     "If the client disappears and the router crashes, the transaction takes effect on all its keys or "
                     "on none, and its keys become available again.",
-                    ["partial_commit", "orphaned_locks", "needs_departed_group"],
+                    ["partial_commit", "needs_departed_group"],
                     stage=3,
                 ),
                 Requirement(
-                    4, "If a router gives up because its messages are delayed, no key stays locked.", ["orphaned_locks"]
+                    4,
+                    "If a router gives up because its messages are delayed, no key stays locked.",
+                    known_as=["router gives up"],
                 ),
                 Requirement(
                     5,

@@ -167,6 +167,7 @@ class ReplicatedLog(Trial):
         # These messages are delayed until n2 has assigned their offsets to other records.
         slow = {("n1", "n2"): Link(straggle=0.9, straggle_ms=600.0)}
         self.send_and_poll([1.0, 5.9, AFTER_FAILOVER_S], N1_FAILS, silent=None, links=slow)
+        self.poll_before_late_copies()
 
     @situation(
         "a node crashes while saving, and n1 later fails permanently",
@@ -205,6 +206,9 @@ class ReplicatedLog(Trial):
             self.commit_must_survive("", COPIES_LOST, *crashes, earlier=[2], links=SLOW_RESPONSES)
             # An earlier commit that only n1 has is no reason to acknowledge this one.
             self.commit_must_survive("", Partition([["n1"]], 0.9, None), *crashes, earlier=[5])
+        # The response to the earlier commit confirms the first and the last key of this one, but not the middle one.
+        self.commit_must_survive("", COPIES_LOST, N1_FAILS_EARLY, earlier=[2], has_more_keys=True, links=SLOW_RESPONSES)
+        self.listed_commit_must_survive()
 
     @situation("a node crashes while saving a commit, and n1 later fails permanently", requirement=5)
     def crash_while_committing(self) -> None:
@@ -284,6 +288,18 @@ class ReplicatedLog(Trial):
         self.send_and_poll(
             [1.0, 4.9, 5.95, AFTER_FAILOVER_S], lost, N1_FAILS, if_offset_reused="offset_reused", silent=None
         )
+
+    def poll_before_late_copies(self) -> None:
+        """Poll n2 while half of n1's last messages are in transit. A gap that it shows must outlast its restart."""
+        times = [1.0, *[FAILURE_S - 0.05] * 10]
+        values = self.random.sample(range(1000), len(times))
+        steps = [(at_s, "n1", Step("send", "orders", value)) for at_s, value in zip(times, values, strict=True)]
+        for at_s in (AFTER_FAILOVER_S, FINAL_READ_S):
+            steps.append((at_s, "n2", Step("assign", BEGINNING, ["orders"])))
+            steps += [(at_s + delay_s, "n2", Step("poll", BEGINNING)) for delay_s in (0.1, 0.2)]
+        late = {("n1", "n2"): Link(straggle=0.5, straggle_ms=900.0)}
+        history = self.ask("kafka", 2, steps, N1_FAILS, Crash("n2", 6.7, 0.02), silent=None, links=late)
+        self.must_be_consistent(history, misconception="")
 
     # -------------------------------------------------------------------------------------------- assertions
 
@@ -434,15 +450,41 @@ class ReplicatedLog(Trial):
             requirement=7,
         )
 
+    def listed_commit_must_survive(self) -> None:
+        """Commit an offset that cannot reach n2. If n1 lists it as committed, require that n2 does too."""
+        steps = [(at_s, "n1", Step("commit", value={"orders": offset})) for at_s, offset in ((1.0, 2), (2.0, 5))]
+        steps += [(at_s, node, Step("committed", value=KEYS)) for at_s, node in ((2.2, "n1"), (3.5, "n2"))]
+        # The client must stop waiting for its commit in time to ask n1.
+        history = self.ask("kafka", 2, steps, COPIES_LOST, N1_FAILS_EARLY, silent=None, patience_s=0.2)
+        first, second = (operation for operation in history if operation.kind == "committed")
+        if first.ending is Ending.OK and second.ending is Ending.OK and first.result.get("orders") == 5:
+            self.must(
+                second.result.get("orders") == 5,
+                misconception="",
+                sentence="n1 listed 5 as the committed offset of 'orders', but n2 did not list it after n1 had failed",
+                expected={"orders": 5},
+                got=second.result,
+                show=self.during(first, second),
+                about=[first, second],
+                requirement=3,
+            )
+
     def commit_must_survive(
-        self, misconception: str, *plan: Planned, earlier: Sequence[int] = (), **options: Any
+        self,
+        misconception: str,
+        *plan: Planned,
+        earlier: Sequence[int] = (),
+        has_more_keys: bool = False,
+        **options: Any,
     ) -> None:
         """Commit one offset at n1. If n1 acknowledges it, require that n2 lists it after n1 has failed.
 
-        The offsets `earlier`, which are not higher, are committed before it, one per second.
+        The offsets `earlier`, which are not higher, are committed before it, one per second. With `has_more_keys`,
+        every commit also has two keys whose offsets stay the same.
         """
-        offsets = enumerate([*earlier, 5])
-        steps = [(1.0 + index, "n1", Step("commit", value={"orders": offset})) for index, offset in offsets]
+        unchanged = {"invoices": 1, "orders": 0, "returns": 1} if has_more_keys else {}
+        offset_maps = enumerate(unchanged | {"orders": offset} for offset in [*earlier, 5])
+        steps = [(1.0 + index, "n1", Step("commit", value=offset_map)) for index, offset_map in offset_maps]
         steps.append((FINAL_READ_S, "n2", Step("committed", value=KEYS)))
         *_, commit, listing = self.ask("kafka", 2, steps, *plan, N1_FAILS, silent=None, **options)
         self.survivor_must_reply(listing)

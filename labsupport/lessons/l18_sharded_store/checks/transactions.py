@@ -25,6 +25,7 @@ from labsupport.lessons.l18_sharded_store.deployment import (
     ROUTERS,
     Call,
     Deployment,
+    key_in,
     neighbor_of,
 )
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, NOT_ATOMIC, Symptom
@@ -72,6 +73,10 @@ class Interruption:
             calls = {key: self.store.start(["read", key], routers=["r2"]) for key in keys}
             self._wait_briefly(calls.values())
             keys = [key for key, call in calls.items() if call.is_done]
+
+    def is_answered_soon(self) -> bool:
+        """Return whether the client receives its response despite the fault."""
+        return self.store.run_until(lambda: self.call.is_done, CLIENT_TIMEOUT_S)
 
     def _wait_briefly(self, calls: Collection[Call]) -> None:
         self.store.run_until(lambda: all(call.is_done for call in calls), BRIEF_WAIT_S)
@@ -262,6 +267,13 @@ class TransactionCheck(StoreTrial):
         store.retry(call, ["r2"])
         with self.diagnosing_transactions(misconception={"retry_reads_again": [Symptom.ANOMALY, Symptom.FUTURE_READ]}):
             store.verify()
+        random_state = self.random.getstate()
+        for participant in range(2):
+            self.random.setstate(random_state)  # With the same keys, the same participant is informed last.
+            for scene in self.interruptions(_delay_protocol):
+                # A router may respond before it has informed every participant.
+                if scene.is_answered_soon():
+                    self.retry_after_late_commit(scene, neighbor_of(scene.keys[participant]))
 
     @situation("two transactions append to the same keys in opposite orders", requirement=5)
     def appends_in_opposite_orders(self) -> None:
@@ -705,6 +717,19 @@ class TransactionCheck(StoreTrial):
         scene.read_each_key_twice()
         scene.resume()
 
+    def retry_after_late_commit(self, scene: Interruption, key: str) -> None:
+        """Let the client's next request overtake the end of its transaction. It loses the response, and retries."""
+        store = scene.store
+        assert scene.call.request is not None
+        call = store.start(self.append(key), routers=["r2"], client=scene.call.request.client)
+        call.loses_response = True
+        if store.run_until(lambda: not call.loses_response, BRIEF_WAIT_S):
+            store.heal()
+            store.sleep(SETTLE_S)
+            store.retry(call, ["r2"])
+        call.loses_response = False  # Otherwise, the request still waits for a lock on the whole shard.
+        scene.resume()
+
     def exchange_shards_and_back(self, scene: Interruption) -> None:
         """Let the participants exchange their shards twice. Each time, a transaction arrives before the shards do."""
         store = scene.store
@@ -732,5 +757,22 @@ class TransactionCheck(StoreTrial):
         diagnoses.setdefault("read_ignores_locks", [Symptom.STALE])
         with contextlib.ExitStack() as blocks:
             for name, symptoms in reversed(diagnoses.items()):  # The innermost block takes precedence.
-                blocks.enter_context(self.blaming(name, *symptoms))
+                given = self.has_blocked_key if name == "orphaned_locks" else lambda: True
+                blocks.enter_context(self.blaming(name, *symptoms, given=given))
             yield
+
+    def has_blocked_key(self) -> bool:
+        """Return whether one of the case's keys refuses a new append. A request can also be stuck without a lock."""
+        store = self.store
+
+        def is_served(key: str) -> bool:
+            call = store.start(["append", key, 0], routers=["r2"], client=LOADER)
+            return store.run_until(lambda: call.is_done, SETTLE_S)
+
+        return not all(is_served(key_in(shard)) for shard in sorted(self._used_shards))
+
+    def complete_failure(self, broken: BrokenInvariant) -> None:
+        """Cite the requirement about a crashed router only if the run has a crash."""
+        if broken.misconception == "orphaned_locks":
+            broken.requirement = 4 if self.world.trace.of_kind("crash") else "router gives up"
+        super().complete_failure(broken)

@@ -236,6 +236,7 @@ class PrimaryBackupCheck(StoreTrial):
                 self.require_acknowledgement()
             with self.blaming({"acknowledges_before_transfer": is_early}, "stale"):
                 self.fail_over()
+        self.replace_backup_during_transfer("n3")
 
     @situation("a client retries at a server that joined after its first attempt", requirement=4)
     def retry_after_transfer(self) -> None:
@@ -322,6 +323,7 @@ class PrimaryBackupCheck(StoreTrial):
             self.require_acknowledgement()
         self.fail_over()
         self.play_laps(Lap("backup", is_brief=True), Lap("primary", restarts=True), Lap("backup", restarts=True))
+        self.replace_backup_during_transfer("n2")
 
     @situation("a former backup returns, and first receives the messages of its earlier view", requirement=7)
     def old_transfer(self) -> None:
@@ -537,6 +539,33 @@ class PrimaryBackupCheck(StoreTrial):
         self.world.crash(self.views.primary)
         self.change_view(self.views.backup, None)
         self.finish()
+
+    def replace_backup_during_transfer(self, successor: str) -> None:
+        """Let n2's response to a transfer arrive in the next view, whose backup `successor` has received nothing."""
+        self.start(backup=None)
+        self.complete("append")
+        news = self.block([VIEWS], ["n1"])  # A backup that does not know the view yet would refuse the transfer.
+        responses = self.block(["n2"], ["n1"], hold=True)
+        self.views.announce("n1", "n2")
+        self.wait(NEWS_S)
+        self.world.lift(news)
+        self.await_message("n1", "n2", self.world.now_s)
+        self.wait(0.02)
+        self.await_held(responses)
+        transfer = self.block(["n1"], ["n2", "n3"])
+        if successor == "n2":
+            self.world.reboot("n2", downtime_s=0.001)
+            self.views.announce("n1", None)
+        self.views.announce("n1", successor)
+        self.await_message(VIEWS, "n1", self.world.now_s)
+        self.wait(0.01)
+        self.world.lift(responses)
+        is_early = self.wait_until(lambda: self.views.is_acknowledged, 0.3)
+        if not is_early:
+            self.world.lift(transfer)
+            self.require_acknowledgement()
+        with self.blaming({"acknowledges_before_transfer": is_early}, "stale"):
+            self.fail_over()
 
     def play_laps(self, *laps: Lap) -> None:
         """Continue after `fail_over`, so that the servers regain roles from which state and messages are left over."""
