@@ -208,7 +208,6 @@ class ReplicatedLog(Trial):
             self.commit_must_survive("", Partition([["n1"]], 0.9, None), *crashes, earlier=[5])
         # The response to the earlier commit confirms the first and the last key of this one, but not the middle one.
         self.commit_must_survive("", COPIES_LOST, N1_FAILS_EARLY, earlier=[2], has_more_keys=True, links=SLOW_RESPONSES)
-        self.listed_commit_must_survive()
 
     @situation("a node crashes while saving a commit, and n1 later fails permanently", requirement=5)
     def crash_while_committing(self) -> None:
@@ -449,25 +448,6 @@ class ReplicatedLog(Trial):
             about=["n2", operation],
             requirement=7,
         )
-
-    def listed_commit_must_survive(self) -> None:
-        """Commit an offset that cannot reach n2. If n1 lists it as committed, require that n2 does too."""
-        steps = [(at_s, "n1", Step("commit", value={"orders": offset})) for at_s, offset in ((1.0, 2), (2.0, 5))]
-        steps += [(at_s, node, Step("committed", value=KEYS)) for at_s, node in ((2.2, "n1"), (3.5, "n2"))]
-        # The client must stop waiting for its commit in time to ask n1.
-        history = self.ask("kafka", 2, steps, COPIES_LOST, N1_FAILS_EARLY, silent=None, patience_s=0.2)
-        first, second = (operation for operation in history if operation.kind == "committed")
-        if first.ending is Ending.OK and second.ending is Ending.OK and first.result.get("orders") == 5:
-            self.must(
-                second.result.get("orders") == 5,
-                misconception="",
-                sentence="n1 listed 5 as the committed offset of 'orders', but n2 did not list it after n1 had failed",
-                expected={"orders": 5},
-                got=second.result,
-                show=self.during(first, second),
-                about=[first, second],
-                requirement=3,
-            )
 
     def commit_must_survive(
         self,

@@ -560,12 +560,10 @@ class PrimaryBackupCheck(StoreTrial):
         self.await_message(VIEWS, "n1", self.world.now_s)
         self.wait(0.01)
         self.world.lift(responses)
-        is_early = self.wait_until(lambda: self.views.is_acknowledged, 0.3)
-        if not is_early:
+        if not self.wait_until(lambda: self.views.is_acknowledged, 0.3):
             self.world.lift(transfer)
             self.require_acknowledgement()
-        with self.blaming({"acknowledges_before_transfer": is_early}, "stale"):
-            self.fail_over()
+        self.fail_over()
 
     def play_laps(self, *laps: Lap) -> None:
         """Continue after `fail_over`, so that the servers regain roles from which state and messages are left over."""
