@@ -4,6 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "right_answers/11.2/guesses_an_epoch.py",
+    "wrong_answers/11.2/unnamed-old_recovery_resets_leadership.py",
     ("if message.epoch == self.promised and sender == self.promised_to:", "if sender == self.promised_to:"),
+    ("Adopt(epoch, log), ctx)\n", "Adopt(epoch, log), ctx)\n        if self.promised != epoch:\n            return\n"),
 )

@@ -37,6 +37,8 @@ class BeyondModel(Exception):
 class ClientConversation(Conversation):
     """A conversation in which n1 may append entries of its own, or share one entry among several reads."""
 
+    false_leader_requirement = 4
+
     def __init__(self, trial: RaftTrial, nodes: int) -> None:
         super().__init__(trial, nodes)
         self.requests: dict[int, Request] = {}

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import functools
+import itertools
 
 from labsupport.checks.run import situation
-from labsupport.lessons.l10_raft.checks.model import Conversation
+from labsupport.lessons.l10_raft.checks.model import KEYS, STEP_S, Conversation, state_after
 from labsupport.lessons.l10_raft.checks.scripted import (
     CLUSTER_CASE,
     CONVERSATION_CASE,
@@ -22,6 +23,7 @@ from labsupport.sim.evidence import Last, LogIndex
 ENTRIES = [Entry(1, ["cas", "x", number - 1 or None, number]) for number in range(1, 29)]
 ENTRIES += [Entry(1, ["cas", "x", 30, 99]), Entry(1, ["cas", "x", 28, 30])]
 CRASH = Crash("n1", at_s=0.35, restart_after_s=0.01)
+MAX_CRASH_POINTS = 10  # These are the moments before and after each of five saves.
 COMMIT_ALL = AppendEntries(3, 30, 1, [], 30)
 # The leader commits 25 entries and then all 30. The client reads x after each heartbeat.
 AFTER_RESTART: list[ScriptedMessage] = [
@@ -58,6 +60,42 @@ class SnapshotConversation(Conversation):
         super().check_disk_and_state()
         applied = len(self.trial.log_on_disk()) - (len(self.log) - self.min_commit)
         self.require(applied <= 20, f"still had {applied} applied entries in the log on its disk", requirement=1)
+
+    def crash_in_later_snapshots(self) -> None:
+        """Crash n1 at each save of a snapshot that replaces one from before a restart."""
+        self.wait(STEP_S)
+        self._append_batch()
+        self._commit_all()
+        for is_installed in (False, True):
+            # Each crash point comes twice, because a design may alternate between two places on its disk.
+            for point, _ in itertools.product(range(MAX_CRASH_POINTS), range(2)):
+                self._append_batch()
+                self.world.reboot("n1", downtime_s=0.001)
+                self.wait(STEP_S)
+                self.has_crashed = False
+                self.world.crash_at_save("n1", point, downtime_s=0.001)
+                end = len(self.log)
+                snapshot = InstallSnapshot(1, end, 1, state_after(self.log))
+                # `deliver` would repeat the snapshot after the crash, which would repair the state.
+                self.world.send("n2", "n1", snapshot if is_installed else AppendEntries(1, end, 1, [], end))
+                self.wait(STEP_S)
+                self.world.cancel_crashes_at_saves()
+                has_crashed = self.has_crashed
+                self._commit_all()
+                if not has_crashed:
+                    break
+
+    def _append_batch(self) -> None:
+        """Send enough entries for a snapshot. Applying them a second time leaves a different value at every key."""
+        end = len(self.log)
+        keys = sorted(set(KEYS))
+        entries = [Entry(1, ["cas", key, end + 1, "applied twice"]) for key in keys * 6]
+        previous = state_after(self.log).get("x")
+        entries += [Entry(1, ["cas", key, previous, end + 1]) for key in keys]
+        self.deliver("n2", AppendEntries(1, end, min(end, 1), entries, end))
+
+    def _commit_all(self) -> None:
+        self.deliver("n2", AppendEntries(1, len(self.log), 1, [], len(self.log)))
 
 
 class SnapshotCheck(RaftTrial):
@@ -242,6 +280,7 @@ class SnapshotCheck(RaftTrial):
                     sentence="n1 crashed between two saves and restarted with a log that does not match its snapshot",
                     about=Last("restart", "n1"),
                 )
+        SnapshotConversation(self, 3).crash_in_later_snapshots()
 
     @situation(
         "a follower catches up after a long partition while nodes crash",

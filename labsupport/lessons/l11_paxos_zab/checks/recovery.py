@@ -537,6 +537,9 @@ class RecoveryCheck(DirectedTrial):
         sequels.append(functools.partial(self.recover_again_with_other_follower, 1, pause_s=1.5 * RPC_TIMEOUT_S))
         for step in (1, 2):
             sequels.append(functools.partial(self.recover_again_with_uncommitted_entry, step, restarts=step == 2))
+        for step in (1, 2):
+            sequels.append(functools.partial(self.finish_old_recovery_by_timeout, step))
+            sequels.append(functools.partial(self.finish_old_recovery_by_response, step))
         return sequels
 
     def receive_responses_in_office(self) -> None:
@@ -575,6 +578,34 @@ class RecoveryCheck(DirectedTrial):
         self.world.lift(requests)
         self.wait(0.3)
         self.try_writes(("n1", "w31"))
+
+    def finish_old_recovery_by_timeout(self, step: int) -> None:
+        """Let n1 take over again while its old recovery has a quorum, but still waits for n3, which missed it."""
+        requests = [self.hold_from_new_request(step, receiver=follower) for follower in ("n2", "n3")]
+        self.make_leader("n1")
+        self.isolate("n3")
+        self.world.lift(*requests)
+        earlier = len(self.world.packets)
+
+        def has_asked_n3() -> bool:
+            recent = itertools.islice(self.world.packets.values(), earlier, None)
+            return any((packet.sender, packet.receiver) == ("n1", "n3") for packet in recent)
+
+        self.wait_until(has_asked_n3, 2 * RPC_TIMEOUT_S, interval_s=0.01)
+        self.world.heal()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "w30")
+
+    def finish_old_recovery_by_response(self, step: int) -> None:
+        """Let n3 answer n1's old recovery only after n1 has taken over with n2. That must not end its leadership."""
+        self.isolate("n2")
+        requests = self.hold_from_new_request(step, receiver="n3")
+        self.make_leader("n1")
+        self.world.heal()
+        self.make_leader("n1")
+        self.world.lift(requests)
+        self.wait(RECOVERY_TIMEOUT_S)
+        self.must_acknowledge("n1", "w30")
 
     def lead_with_slow_follower(self) -> Interference:
         """Let n1 take over with n2 and receive a write. Return the fault that holds all of n3's responses."""

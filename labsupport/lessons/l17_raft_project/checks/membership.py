@@ -168,6 +168,29 @@ class MembershipCheck(Milestone):
         group.append(followers)
         self.world.heal()
         group.append(self.world.servers)
+        self._queue_changes(self.start(5, "FirstGroup"))
+
+    def _queue_changes(self, group: Group) -> None:
+        """Request two changes behind an uncommitted one. In whichever order they succeed, none may undo another."""
+        group.append()
+        leader, follower, removed = group.elect()
+        fault = self.world.hold(
+            what="append_entries_response", selects=lambda packet: packet.type == "append_entries_response"
+        )
+        requests = [AddServer("n4"), AddServer("n5"), RemoveServer(removed)]
+        attempts = []
+        for request in requests:
+            attempts.append(group.clients.request("c1", leader, request))
+            group.wait(ROUND_TRIP_S)
+        group.wait_until(lambda: fault.held, COMMIT_ANNOUNCED_S)
+        self.world.lift(fault)
+        group.wait_until(lambda: all(attempt.response for attempt in attempts), ELECTION_WINDOW_S)
+        with self.citing("retried change", Rule.PROGRESS):
+            for request, attempt in zip(requests, attempts, strict=True):
+                if not attempt.has_result:
+                    group.call(request, self.world.servers)
+        group.members = [leader, follower, "n4", "n5"]
+        self._change(group, AddServer(leader))  # This changes nothing, but its response lists the members.
 
     @situation("a new leader is asked for a change before it has committed an entry", requirement=4)
     def change_before_first_commit(self) -> None:

@@ -1,5 +1,4 @@
-"""Does not ask for the epoch first: it tries the next one that it knows of, and whoever has promised more says so.
-A promise is one to a node by name, so it can be repeated."""
+"""A recovery that ends after the node's next one sets `leads` back, so the leader accepts no more writes."""
 
 import contextlib
 
