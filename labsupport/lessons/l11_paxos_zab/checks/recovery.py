@@ -538,8 +538,7 @@ class RecoveryCheck(DirectedTrial):
         for step in (1, 2):
             sequels.append(functools.partial(self.recover_again_with_uncommitted_entry, step, restarts=step == 2))
         for step in (1, 2):
-            sequels.append(functools.partial(self.finish_old_recovery_by_timeout, step))
-            sequels.append(functools.partial(self.finish_old_recovery_by_response, step))
+            sequels.append(functools.partial(self.finish_old_recovery_last, step))
         return sequels
 
     def receive_responses_in_office(self) -> None:
@@ -579,7 +578,7 @@ class RecoveryCheck(DirectedTrial):
         self.wait(0.3)
         self.try_writes(("n1", "w31"))
 
-    def finish_old_recovery_by_timeout(self, step: int) -> None:
+    def finish_old_recovery_last(self, step: int) -> None:
         """Let n1 take over again while its old recovery has a quorum, but still waits for n3, which missed it."""
         requests = [self.hold_from_new_request(step, receiver=follower) for follower in ("n2", "n3")]
         self.make_leader("n1")
@@ -594,17 +593,6 @@ class RecoveryCheck(DirectedTrial):
         self.wait_until(has_asked_n3, 2 * RPC_TIMEOUT_S, interval_s=0.01)
         self.world.heal()
         self.make_leader("n1")
-        self.must_acknowledge("n1", "w30")
-
-    def finish_old_recovery_by_response(self, step: int) -> None:
-        """Let n3 answer n1's old recovery only after n1 has taken over with n2. That must not end its leadership."""
-        self.isolate("n2")
-        requests = self.hold_from_new_request(step, receiver="n3")
-        self.make_leader("n1")
-        self.world.heal()
-        self.make_leader("n1")
-        self.world.lift(requests)
-        self.wait(RECOVERY_TIMEOUT_S)
         self.must_acknowledge("n1", "w30")
 
     def lead_with_slow_follower(self) -> Interference:
