@@ -537,6 +537,8 @@ class RecoveryCheck(DirectedTrial):
         sequels.append(functools.partial(self.recover_again_with_other_follower, 1, pause_s=1.5 * RPC_TIMEOUT_S))
         for step in (1, 2):
             sequels.append(functools.partial(self.recover_again_with_uncommitted_entry, step, restarts=step == 2))
+        for step in (1, 2):
+            sequels.append(functools.partial(self.finish_old_recovery_last, step))
         return sequels
 
     def receive_responses_in_office(self) -> None:
@@ -575,6 +577,23 @@ class RecoveryCheck(DirectedTrial):
         self.world.lift(requests)
         self.wait(0.3)
         self.try_writes(("n1", "w31"))
+
+    def finish_old_recovery_last(self, step: int) -> None:
+        """Let n1 take over again while its old recovery has a quorum, but still waits for n3, which missed it."""
+        requests = [self.hold_from_new_request(step, receiver=follower) for follower in ("n2", "n3")]
+        self.make_leader("n1")
+        self.isolate("n3")
+        self.world.lift(*requests)
+        earlier = len(self.world.packets)
+
+        def has_asked_n3() -> bool:
+            recent = itertools.islice(self.world.packets.values(), earlier, None)
+            return any((packet.sender, packet.receiver) == ("n1", "n3") for packet in recent)
+
+        self.wait_until(has_asked_n3, 2 * RPC_TIMEOUT_S, interval_s=0.01)
+        self.world.heal()
+        self.make_leader("n1")
+        self.must_acknowledge("n1", "w30")
 
     def lead_with_slow_follower(self) -> Interference:
         """Let n1 take over with n2 and receive a write. Return the fault that holds all of n3's responses."""
