@@ -67,7 +67,7 @@ class SnapshotConversation(Conversation):
         self._append_batch()
         self._commit_all()
         for is_installed in (False, True):
-            # Each crash point comes twice, because a design may alternate between two places on its disk.
+            # Each crash point is tried twice, because a design may alternate between two slots on its disk.
             for point, _ in itertools.product(range(MAX_CRASH_POINTS), range(2)):
                 self._append_batch()
                 self.world.reboot("n1", downtime_s=0.001)
