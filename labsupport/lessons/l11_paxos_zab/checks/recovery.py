@@ -590,7 +590,7 @@ class RecoveryCheck(DirectedTrial):
             recent = itertools.islice(self.world.packets.values(), earlier, None)
             return any((packet.sender, packet.receiver) == ("n1", "n3") for packet in recent)
 
-        self.wait_until(has_asked_n3, 2 * RPC_TIMEOUT_S, interval_s=0.01)
+        self.wait_until(has_asked_n3, RACE_TIMEOUT_S, interval_s=0.01)
         self.world.heal()
         self.make_leader("n1")
         self.must_acknowledge("n1", "w30")
