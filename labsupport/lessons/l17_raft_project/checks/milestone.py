@@ -19,6 +19,7 @@ from labsupport.lessons.l17_raft_project.checks.group import ELECTION_WINDOW_S, 
 from labsupport.lessons.l17_raft_project.checks.monitor import FIELD_TYPES
 from labsupport.lessons.l17_raft_project.checks.random_faults import CLIENTS, PlanRunner
 from labsupport.lessons.l17_raft_project.checks.variants import (
+    ENTRIES_TO_FORCE_SNAPSHOT,
     FIRST_GROUP,
     SECOND_GROUP,
     VARIANTS,
@@ -194,10 +195,21 @@ class Milestone(ScriptedTrial):
     def probe_promises(self, variant: str, finish: Callable[[Group, str], None] = lambda group, server: None) -> None:
         """Probe a server's promises after each kind of event. `finish` adds the milestone's own events to the log."""
         recording = promises.record(self.start(promises.SERVERS, variant), finish)
+        self._walk_recording(variant, recording, recording.itineraries())
+
+    def probe_snapshot_inside_stale_log(self, variant: str) -> None:
+        """Probe a server's promises after a snapshot that ends among the deposed leader's entries in its log."""
+        group = self.start(promises.SERVERS, variant)
+        recording = promises.record(group, lambda group, server: None, overwritten=2 * ENTRIES_TO_FORCE_SNAPSHOT)
+        if recording.snapshots:
+            self._walk_recording(variant, recording, [["install", "replicate"]])
+
+    def _walk_recording(self, variant: str, recording: promises.Recording, itineraries: list[list[str]]) -> None:
+        """Lead a new server through each itinerary, without restarts and with them."""
         start = functools.partial(self.start_alone, promises.SERVERS, variant, recording.bystander)
         for restarts in (False, True) if self.has_restarts else (False,):
             kind = functools.partial(promises.PromiseWalk, recording=recording, restarts=restarts)
-            for steps in recording.itineraries():
+            for steps in itineraries:
                 self._run_and_shrink(walks.in_order(self.random, steps), kind, start)
 
     def _run_and_shrink(

@@ -61,13 +61,13 @@ class Recording:
         return [[*whole_log, "install"], ["install", "replicate", "install"], ["replicate", "install", "commit"]]
 
 
-def record(group: Group, finish: Callable[[Group, str], None]) -> Recording:
-    """Let a group overwrite a leader's entries and repair its log, and then call `finish` with the bystander."""
+def record(group: Group, finish: Callable[[Group, str], None], overwritten: int = 2) -> Recording:
+    """Let a group overwrite some of a leader's entries and repair its log. Then call `finish` with the bystander."""
     group.append()
     leader, *followers = group.elect()
     deposed = group.monitor.leaderships[max(group.monitor.leaderships)]
     group.world.partition(followers)
-    group.submit(leader, 2 * ENTRIES_TO_FORCE_SNAPSHOT)  # These entries reach beyond the first snapshots.
+    group.submit(leader, overwritten)
     group.append(followers, count=ENTRIES_TO_FORCE_SNAPSHOT)
     group.world.heal()
     group.catch_up(leader)

@@ -478,3 +478,4 @@ class SnapshotCheck(Milestone):
     def random_faults(self) -> None:
         self.run_random_plan(self.random.choice([2, 3, 3, 4]), "Compacting", SESSION_REQUESTS)
         self.probe_promises("Compacting")
+        self.probe_snapshot_inside_stale_log("Compacting")
