@@ -11,7 +11,7 @@ import dataclasses
 import functools
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-from labsupport.checks.run import situation
+from labsupport.checks.run import all_cases, situation
 from labsupport.checks.weighted import weight
 from labsupport.lessons.l18_sharded_store.checks.model_scripts import BRIEF_WAIT_S, SETTLE_S
 from labsupport.lessons.l18_sharded_store.checks.random_scripts import GROUPS, Mix
@@ -762,14 +762,26 @@ class TransactionCheck(StoreTrial):
             yield
 
     def has_blocked_key(self) -> bool:
-        """Return whether one of the case's keys refuses a new append. A request can also be stuck without a lock."""
-        store = self.store
+        """Return whether one of the case's keys refuses a new append. A request can also be stuck without a lock.
+
+        The appends go to a repetition of the case, so that the reported run still ends at the missed deadline.
+        """
+        if not self.explains:
+            return False
+        repetition = type(self)(self.kinds, self.title, self.seed)
+        repetition.explains = False
+        with contextlib.suppress(BrokenInvariant):
+            getattr(repetition, all_cases(type(self))[self.title])()
+        store = repetition.store
 
         def is_served(key: str) -> bool:
             call = store.start(["append", key, 0], routers=["r2"], client=LOADER)
             return store.run_until(lambda: call.is_done, SETTLE_S)
 
-        return not all(is_served(key_in(shard)) for shard in sorted(self._used_shards))
+        try:
+            return not all(is_served(key_in(shard)) for shard in sorted(self._used_shards))
+        except BrokenInvariant:  # Another failure proves no lock, and it is not part of the reported run.
+            return False
 
     def complete_failure(self, broken: BrokenInvariant) -> None:
         """Cite the requirement about a crashed router only if the run has a crash."""
