@@ -376,7 +376,7 @@ class ReplicatedLog(Trial):
             is_during_anomaly = self.during(*first.operations)
             node = self.asked[first.operations[-1].client]
             # For these anomalies, the evidence also shows the order in which records were delivered to the node.
-            order_matters = first.name in ("nonmonotonic poll", "inconsistent offsets")
+            order_matters = first.name in ("nonmonotonic poll", "poll skip", "inconsistent offsets")
             delivery = ("deliver", node, first.key) if order_matters else ()
 
             def is_evidence(event: Event) -> bool:
