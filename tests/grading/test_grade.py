@@ -243,7 +243,7 @@ def test_a_learner_with_an_unreadable_submission_has_a_row_and_can_be_given_poin
     found = graded([tmp_path / "in"], tmp_path / "out", only=("99.2",))
     assert list(found.open) == ["bob"] and "Review these first" in (tmp_path / "out" / "index.html").read_text("utf-8")
     with (tmp_path / "out" / "changes.csv").open("a") as file:
-        file.write("bob,99.2,,,1.5,,marked on paper\n")
+        file.write("bob,99.2,,,1.5,,,marked on paper\n")
     found = graded([tmp_path / "in"], tmp_path / "out", only=("99.2",))
     assert [(learner.name, learner.points, learner.of) for learner in found.learners] == [
         ("ann", 2, 2),
@@ -265,7 +265,7 @@ def test_manual_points_apply_until_their_line_is_removed(tmp_path):
     folder, kept = hand_in(tmp_path / "in", {"ann": {}}), tmp_path / "out" / "changes.csv"
     points = [graded([folder], tmp_path / "out", only=("99.2",)).learners[0].points]
     with kept.open("a") as file:
-        file.write("ann,99.2,,,1,,half of it\n")
+        file.write("ann,99.2,,,1,,,half of it\n")
     points += [graded([folder], tmp_path / "out", only=("99.2",)).learners[0].points for _ in range(2)]
     assert "half of it" in (tmp_path / "out" / "learners" / "ann.html").read_text("utf-8")
     kept.write_text(kept.read_text().splitlines()[0])

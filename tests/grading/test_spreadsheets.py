@@ -150,3 +150,22 @@ def test_an_ambiguous_change_names_the_line_and_the_cause(line, cause, tmp_path)
     (tmp_path / "changes.csv").write_text(f"{FEW_COLUMNS}{line}\n", "utf-8")
     with pytest.raises(LearnerError, match=f"(?s)line 2.*{cause}"):
         instructor.read_changes(tmp_path)
+
+
+def test_a_comment_with_a_comma_stays_whole_in_a_new_table(tmp_path):
+    instructor.read_changes(tmp_path)
+    with (tmp_path / "changes.csv").open("a") as file:
+        file.write("ann,12,,,1,,,good, but ask Bo, Cy or Di\n")
+    changes = instructor.read_changes(tmp_path)
+    assert changes.lines["ann", "12"].comment == "good, but ask Bo, Cy or Di" and not changes.authors
+
+
+def test_the_rest_of_a_comment_is_not_taken_for_an_author(tmp_path):
+    def authors(line):
+        (tmp_path / "changes.csv").write_text(f"learner,lesson,comment,belongs_to\n{line}\n")
+        return instructor.read_changes(tmp_path).authors
+
+    with pytest.raises(LearnerError, match=r"line 2: 'Bo' .* the rest of the comment"):
+        authors("ann,12,well done, Bo")
+    for line in ("ann,12,a laptop,Bo", "ann,12,, Bo", "ann, 12, a laptop, Bo"):
+        assert authors(line) == {("ann", "12"): ["Bo"]}

@@ -1,10 +1,10 @@
 """Read the instructor's decisions from ``changes.csv`` in the results folder.
 
-    learner,lesson,version,mark,points,late,comment,belongs_to
-    Jane Doe,12,,,,no,was ill,
-    4711,12.1,,1.5,,,half of it works,
+    learner,lesson,version,mark,points,late,belongs_to,comment
+    Jane Doe,12,,,,no,,was ill
+    4711,12.1,,1.5,,,,half of it works
     Jo Roe,12.2,,,0,,,
-    jd_laptop,,,,,,,Jane Doe
+    jd_laptop,,,,,,Jane Doe,
 
 docs/grading.md describes the columns. A line's scope is its `lesson`, followed by its `version` if it has one, as in
 "12.1 v2" or "week-01, v2". This module only parses the table; `grading.decisions` says what each line applies to.
@@ -32,7 +32,8 @@ from labsupport.lessons import catalogue, omissions
 CHANGES = "changes.csv"
 WORKBOOK = "changes.xlsx"
 Key = tuple[str, str]  # A line's learner as written, and its scope.
-HEADER = "learner,lesson,version,mark,points,late,comment,belongs_to\n"  # The lines in the manual have these columns.
+# The lines in the manual have these columns. The comment comes last, so that it can have unquoted commas.
+HEADER = "learner,lesson,version,mark,points,late,belongs_to,comment\n"
 DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
 KNOWN_COLUMNS = ("learner", "lesson", "version", *DECISION_COLUMNS)
 COLUMNS = {letters(name): name for name in KNOWN_COLUMNS}
@@ -289,9 +290,14 @@ def columns_of(path: Path, table: Table) -> dict[str, int]:
 def _cells(where: str, table: Table, row: Row, columns: Mapping[str, int]) -> dict[str, str]:
     """Return a row's cells by column name. If unquoted commas split the comment into several cells, rejoin them."""
     cells = {name: row.cell(columns.get(name)) for name in COLUMNS.values()}
+    comment = columns.get("comment")
+    if table.separator and cells["comment"] and cells["belongs_to"] and _continues_comment(row, columns):
+        raise LearnerError(
+            f"{where}: {cells['belongs_to']!r} is in the column belongs_to, but may be the rest of the comment.",
+            do="put the whole comment in quotation marks; if that is the author, remove the space before the name",
+        )
     if not table.overflows(row):
         return cells
-    comment = columns.get("comment")
     points = columns.get("points")
     splits_number = points is not None and bool(re.fullmatch(r"[+-]?\d+,\d+", ",".join(row.cells[points : points + 2])))
     if comment != len(table.header) - 1 or (splits_number and table.separator == ","):
@@ -301,6 +307,13 @@ def _cells(where: str, table: Table, row: Row, columns: Mapping[str, int]) -> di
         )
     separator = table.separator or ","
     return {**cells, "comment": separator.join(row.cells[comment:]).rstrip(f"{separator} ").strip()}
+
+
+def _continues_comment(row: Row, columns: Mapping[str, int]) -> bool:
+    """Return whether the cell belongs_to follows the comment after a space, as the rest of a sentence would."""
+    comment = columns["comment"]
+    author = columns["belongs_to"]
+    return author == comment + 1 and row.cells[author].startswith(" ") and not row.cells[comment].startswith(" ")
 
 
 def _scope(where: str, text: str, assignments: Collection[str]) -> str:

@@ -69,7 +69,7 @@ def test_keys_that_are_pressed_during_a_save_reach_the_next_page_unsaved(out, gr
     with slow_save(group):
         group.keyboard.type("2\n")
     expect(group.locator("#notice")).to_contain_text("You typed “2” during the save, and that was not entered.")
-    assert lines(out)[2] == "Cy,00.1,v1,0.5,,,Too long,"
+    assert lines(out)[2] == "Cy,00.1,v1,0.5,,,,Too long"
 
 
 def test_a_comment_that_is_typed_ahead_without_a_mark_stays_a_comment(group):
@@ -98,10 +98,10 @@ def test_a_group_keeps_its_marks_until_they_are_removed(out, group):
     expect(group.locator("main")).to_contain_text("mark 1")
     group.goto(address)
     enter(group, "", "Nearly", then="00.1")
-    assert lines(out) == ["Ada,00.1,v1,1,,,Nearly,", "Bo,00.1,v1,1,,,Nearly,"]
+    assert lines(out) == ["Ada,00.1,v1,1,,,,Nearly", "Bo,00.1,v1,1,,,,Nearly"]
     group.goto(address)
     follow(group, group.get_by_role("button", name="Remove marks"), then="00.1")
-    assert lines(out) == ["Ada,00.1,v1,,,,Nearly,", "Bo,00.1,v1,,,,Nearly,"]
+    assert lines(out) == ["Ada,00.1,v1,,,,,Nearly", "Bo,00.1,v1,,,,,Nearly"]
 
 
 def test_a_reopened_group_spreads_neither_its_mark_nor_its_comment(out, group):
