@@ -10,13 +10,28 @@ from pathlib import Path
 
 from labsupport import locations
 from labsupport.errors import LearnerError
-from labsupport.publish import conversion
+from labsupport.publish import conversion, versions
 
 HEADING = "**Another version of the cell above.**"
 # `update` also puts a note beside an answer whose starter has changed. The grader must not take it for the learner's.
 CORRECTION = "**The starter code of this exercise has changed.** Your answer was left as it is, so copy what you need."
-UNEDITED_CORRECTION = re.compile(rf"{re.escape(CORRECTION)}\s+(`{{3,}})diff\n(?:(?!\1).)*\1\s*", re.DOTALL)
 GIT_MARKERS = re.compile(r"^<{7} .*^>{7} ", re.MULTILINE | re.DOTALL)
+
+
+def correction(diff: str) -> str:
+    """Return the note on a changed starter. It ends with a digest of its words, which reveals any later edit."""
+    text = f"{CORRECTION}\n\n{conversion.fenced(diff, 'diff')}"
+    return f"{text}\n\n<!-- {_digest(text)} -->"
+
+
+def is_unedited_correction(source: str) -> bool:
+    """Return whether a cell's text is a result of `correction`, apart from its spacing."""
+    text, _, end = source.rpartition("<!--")
+    return text.startswith(CORRECTION) and end.split() == [_digest(text), "-->"]
+
+
+def _digest(text: str) -> str:
+    return versions.digest(" ".join(text.split()).encode("utf-8", "replace"))
 
 
 def require_resolved(root: Path) -> None:

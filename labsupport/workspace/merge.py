@@ -24,6 +24,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import formats
+from labsupport.publish import conflicts
 from labsupport.publish.conversion import WRITTEN_ANSWER, describe, fenced
 from labsupport.publish.versions import Cells, cell_digest, digest, source_of
 from labsupport.questions.question import MAGIC
@@ -283,7 +284,7 @@ def _is_correction(cell: Cell) -> bool:
 
 def _correction(starter: str | None, current: Cell, answer: Cell, is_same_release: bool) -> Cell | None:
     change = corrections.difference(starter, source_of(current), source_of(answer), is_same_release)
-    return text_cell(f"{corrections.HEADING}\n\n{fenced(change, 'diff')}") if change else None
+    return text_cell(conflicts.correction(change)) if change else None
 
 
 def quoted(cell: Cell, heading: str) -> Cell:

@@ -129,12 +129,13 @@ def test_an_overwritten_cell_stays_in_one_piece_and_a_small_edit_is_marked():
 
 
 @pytest.mark.parametrize("position", range(len(GIVEN) + 1))
-@pytest.mark.parametrize("typed", ["", "\n\nmy answer", "\n\n```\nmy answer\n```"])
-def test_the_note_on_a_changed_starter_is_the_learners_only_if_they_wrote_in_it(position, typed):
+@pytest.mark.parametrize("typed", ["", " \r\n", "\n\nmy answer", "\n\n```\nmy answer\n```"])
+@pytest.mark.parametrize("line", [4, 100], ids=["in the diff", "at the end"])
+def test_the_note_on_a_changed_starter_is_the_learners_only_if_they_wrote_in_it(position, typed, line):
     note = merge._correction("limit = 1", new_code_cell("limit = 2  # ```"), new_code_cell("mine"), True)
-    note["source"].append(typed)
+    note["source"].insert(line, typed)
     found = answers([*GIVEN[:position], note, *GIVEN[position:]]).values()
-    assert all(bool(one.text or one.added) == bool(typed) for one in found)
+    assert all(bool(one.text or one.added) == bool(typed.strip()) for one in found)
 
 
 @pytest.mark.parametrize(

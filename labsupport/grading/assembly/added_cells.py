@@ -19,7 +19,7 @@ ADDED_BY_EDITION = (HANDED_OUT, navigation.NEXT_CELL, "resume-", "unassigned-") 
 
 def is_added_by_course(cell: Cell) -> bool:
     """Return whether an edition or `update` has added a cell. A note that the learner has written in is theirs."""
-    return cell.id.startswith(ADDED_BY_EDITION) or bool(conflicts.UNEDITED_CORRECTION.fullmatch(cell.source))
+    return cell.id.startswith(ADDED_BY_EDITION) or conflicts.is_unedited_correction(cell.source)
 
 
 def code_answers(pristine: Pristine, recognized: Sequence[Cell], tested: Sequence[Assembled]) -> set[str]:
