@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import base64
 import contextlib
+import functools
 import io
 import mmap
 import numbers
@@ -16,6 +17,7 @@ import sys
 import threading
 import time
 import traceback
+import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -167,15 +169,32 @@ class _Complaints(io.TextIOWrapper):
         return super().write(text)
 
 
+def _track_origins(running_cell: Callable[[], int]) -> Mapping[threading.Thread, int]:
+    """Return a table that receives, for each new thread, the cell that started it or its first ancestor."""
+    origins = weakref.WeakKeyDictionary[threading.Thread, int]()
+    start = threading.Thread.start
+
+    def start_with_origin(self: threading.Thread) -> None:
+        origins[self] = origins.get(threading.current_thread(), running_cell())
+        start(self)
+
+    threading.Thread.start = start_with_origin  # type: ignore[method-assign]
+    return origins
+
+
 @contextlib.contextmanager
-def _collecting_from_new_threads(errors: list[BaseException]) -> Iterator[None]:
+def _collecting_from_new_threads(
+    errors: list[BaseException], is_leftover: Callable[[threading.Thread], bool]
+) -> Iterator[None]:
     """Add to `errors` each uncaught exception, other than `SystemExit`, of a thread that starts within the block."""
     earlier = threading.enumerate()
     print_traceback = threading.excepthook
 
     def collect(details: threading.ExceptHookArgs) -> None:
         error = details.exc_value
-        if error is not None and not isinstance(error, SystemExit) and details.thread not in earlier:
+        thread = details.thread or threading.current_thread()
+        is_new = thread not in earlier and not is_leftover(thread)
+        if error is not None and not isinstance(error, SystemExit) and is_new:
             errors.append(error)
         print_traceback(details)
 
@@ -202,6 +221,7 @@ class _Run:
         self._failed: set[int] = set()
         self._output = os.dup(1)  # A cell may close or replace the original.
         self._notebook = Notebook(cells, self._reached)
+        self._origins = _track_origins(lambda: self._at.cell)
 
     def is_in_learners_cell(self) -> bool:
         return self._at.cell >= 0 and self._cells[self._at.cell].role in LEARNERS
@@ -248,7 +268,7 @@ class _Run:
 
         stderr = _Complaints(open(2, "wb", closefd=False), errors="backslashreplace", write_through=True)  # noqa: SIM115
         watched = contextlib.redirect_stderr(stderr) if test and test.full_score else contextlib.nullcontext()
-        with watched, _collecting_from_new_threads(in_threads):
+        with watched, _collecting_from_new_threads(in_threads, functools.partial(self._is_leftover, number, test)):
             value = self._notebook.run_test(number, self._is_retry and test is not None, on_failure)
         stderr.flush()
         if in_threads:
@@ -259,6 +279,12 @@ class _Run:
             score = 0 if stderr.has_any else _score(value)
             is_short = score is not None and score < test.full_score
             self._tell(TESTED, name=cell.name, score=score, may_retry=is_short and self._may_retry(number, test))
+
+    def _is_leftover(self, number: int, test: Asked | None, thread: threading.Thread) -> bool:
+        """Return whether a thread descends from another answer or an earlier test, as a repeating timer's may."""
+        origin = self._origins.get(thread, number)
+        cell = self._cells[origin]
+        return origin != number and cell.role in (*ANSWERS, Role.TEST) and not (test and cell.name == test.own)
 
     def _fail(self, number: int, test: Asked, error: BaseException) -> None:
         failed = {one for one in (*self._failed, *(cell for cell, _ in self._lost)) if one < number}

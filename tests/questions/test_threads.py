@@ -47,6 +47,29 @@ def test_an_earlier_answers_leftover_thread_fails_no_test(tmp_path, forks, answe
     assert quiz.results(cells) == quiz.check(cells, has_ids=True) == [1, 1]
 
 
+@pytest.mark.parametrize(
+    ("given", "first", "second", "mark"),
+    [
+        ("", f"start()\n{RIGHT}", "n = 1", 1),
+        ("", "def take(): return start() or 1", "n = 1", 1),
+        # A server of the instructor's or of the answer's own may start a thread for each request.
+        ("start()", RIGHT, "n = 1", 0),
+        ("", RIGHT, "start()\nn = 1", 0),
+    ],
+)
+def test_a_thread_belongs_to_the_cell_that_started_its_first_ancestor(tmp_path, forks, given, first, second, mark):
+    timers = """go = threading.Event()
+def tick():
+    go.wait()
+    in_thread(lambda: 1 / 0)
+def start(): threading.Timer(0, tick).start()"""
+    waits = "others = threading.enumerate()[1:]\ngo.set()\nfor other in others:\n    other.join()\nassert n == 1"
+    cells = [f"{GIVEN}\n{timers}\n{given}", solution(RIGHT), "assert take() == 1", solution("n = 1"), waits]
+    quiz = Quiz(tmp_path, cells, forks)
+    filled = quiz.filled(first, second)
+    assert quiz.results(filled) == quiz.check(filled, has_ids=True) == [1, mark]
+
+
 def test_the_verdict_names_the_threads_exception_unless_the_test_is_hidden(tmp_path, forks):
     visible = "done = []\nin_thread(lambda: done.append(take(1)))\nassert done"
     secret = hidden("in_thread(lambda: take('a-secret'))")
