@@ -118,8 +118,9 @@ def _advice(problems: Sequence[str], files: Collection[str]) -> str:
             "Learners and each grading machine need it too, so say that in your notebook"
         )
     return (
-        "correct the solution or the tests. If they lack a file, name it in full in a given cell. For a pattern or a "
-        f"folder's name to bring it, {LIST_IT}"
+        "correct the solution or the tests. If they lack a file, a given cell needs a string with its path, such as "
+        '"logs/a/1.log", even if the file is listed or the code finds it in another way. For a pattern such as '
+        f'"logs/*/*.log" to bring it, also {LIST_IT}'
     )
 
 

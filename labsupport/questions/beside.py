@@ -30,7 +30,7 @@ def named(
     """Return those of `files` that `code` imports or has in a string, directly or through such a module.
 
     For the `scripts`, it is enough that the code runs them. For the `fitting` ones, it is enough that it has a pattern
-    for them, names their folder or imports their package.
+    for them or names their folder, and for a module among them that it imports the package.
     """
     found: dict[str, Path] = {}
     while True:

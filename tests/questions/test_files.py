@@ -141,6 +141,24 @@ def test_a_pattern_or_a_folders_name_reaches_only_what_it_matches(source, reache
     assert list(filter(Patterns(source).reach, TREE)) == list(reached)
 
 
+@pytest.mark.parametrize(
+    ("found", "name", "string"),
+    [
+        ("[name for name in os.listdir() if name.endswith('csv')]", "a.csv", "*.csv"),
+        ("[file for one in Path('logs').iterdir() for file in one.iterdir()]", "logs/a/1.log", "logs/*/*.log"),
+        ("kit.TABLE", "kit/table.csv", "kit/table.csv"),
+    ],
+)
+def test_the_advice_brings_a_listed_file_for_which_the_code_has_no_string(tmp_path, found, name, string):
+    package = "import pathlib\nTABLE = list(pathlib.Path(__file__).parent.glob('t*'))"
+    files = {f"lessons/{name}": "", "lessons/kit/__init__.py": package}
+    cells = ["import os, kit\nfrom pathlib import Path", solution(f"found = {found}"), "assert len(found) == 1"]
+    with pytest.raises(LearnerError, match=r"a given cell needs a string .* even if the file is listed"):
+        release(tmp_path, cells, files, named=[f"lessons/{name}"])
+    release(tmp_path, [f"FILES = {string!r}", *cells], {}, named=[f"lessons/{name}"])
+    assert name in handed(tmp_path)
+
+
 def test_a_missing_package_gets_advice_about_packages(tmp_path):
     with pytest.raises(LearnerError, match="install the package that provides absent_library"):
         release(tmp_path, ["import absent_library", solution("q = absent_library.Q"), "assert q == 3"], {})
