@@ -8,6 +8,7 @@ and whatever any of these links to or names in full. Nothing else goes out, so n
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -87,6 +88,11 @@ class Selection:
             require_unmarked(self.shelf.paths[name][-1], kept[name])
         return kept
 
+    @functools.cached_property
+    def _with_questions(self) -> set[str]:
+        """Return the notebooks with questions. `release` has already chosen the files that their code gets."""
+        return {file_of(one) for one in self._lessons if record_of(one).questions}
+
     def _awaiting_notebooks(self, withheld: Collection[str]) -> set[str]:
         """Return the named files that the code of an instructor's `withheld` notebook reads, and nothing else needs."""
         named = self.named - self.files.keys()
@@ -98,14 +104,23 @@ class Selection:
             if questions := record_of(lesson).questions:
                 used |= named & {f"lessons/{name}" for name in questions[0].files}
             elif solved.is_file():
-                code = Text.of_solved(file_of(lesson), solved.read_bytes())
-                used |= code.uses(named) | code.reaches(named)
-        has_questions = {file_of(one) for one in self._lessons if record_of(one).questions}
-        for text in _texts(self.files, used) if used else ():
-            used -= text.links()
-            if text.name not in has_questions:
-                used -= text.uses(used) | text.reaches(used)
-        return used
+                used |= named & self._read_by([Text.of_solved(file_of(lesson), solved.read_bytes())])
+        if not used:
+            return used
+        texts = _texts(self.files, used)
+        linked = set().union(*(text.links() for text in texts))
+        return used - linked - self._read_by(text for text in texts if text.name not in self._with_questions)
+
+    def _read_by(self, texts: Iterable[Text]) -> set[str]:
+        """Return the added files that some code reads, directly or through modules. A pattern finds only named ones."""
+        waiting = list(texts)
+        remaining = set(self.shelf.paths)
+        while waiting:
+            text = waiting.pop()
+            names = text.uses(remaining) | text.reaches(remaining & self.named)
+            remaining -= names
+            waiting += [Text.of(name, self.shelf.read(name)) for name in names if name.endswith(references.PROGRAMS)]
+        return self.shelf.paths.keys() - remaining
 
     def _files_of(self, lesson: Lesson) -> dict[str, bytes]:
         """Return what an instructor has added of a lesson: its notebook, its definition and its questions' files."""
@@ -125,8 +140,6 @@ class Selection:
         """Return those of `candidates` to which the `files` refer, directly or through other candidates."""
         if not candidates:
             return {}
-        # `release` has already chosen the files that the code of a notebook with questions gets.
-        has_questions = {file_of(one) for one in self._lessons if record_of(one).questions}
         waiting = _texts(files, candidates)
         remaining = set(candidates) - self._rehearsed - _outputs(waiting)
         for lesson in self._lessons:  # A lesson may compute the names of its checks.
@@ -136,7 +149,7 @@ class Selection:
         while waiting:
             text = waiting.pop()
             names = text.links() & remaining
-            if text.name not in has_questions:
+            if text.name not in self._with_questions:
                 names |= text.uses(remaining)
             remaining -= names
             for name in names:

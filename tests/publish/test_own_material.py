@@ -101,6 +101,19 @@ def test_a_listed_module_waits_for_the_notebook_without_questions_that_imports_i
         assert (course / "edition/lessons/draft.py").exists() == (number == "70")
 
 
+def test_a_listed_file_goes_out_with_the_first_notebook_whose_module_reads_it(course, command):  # noqa: F811
+    for name, source in {"70_reading": "import loader", "71_exam": "import draft\nglob('logs/*')"}.items():
+        save(course / f"ours/solutions/{name}.ipynb", [text("# Reading"), source])
+        lesson = f"from labsupport.checks.exercise import Lesson\nLESSON = Lesson('Reading', '{name}', ())"
+        write(course / "ours/lessons", {f"lab_checks/l{name}/lesson.py": lesson.encode()})
+    modules = {"loader.py": b"glob('logs/*')", "draft.py": b"open('exam.csv')"}
+    write(course / "ours/lessons", modules | {"logs/1.log": b"", "exam.csv": b""})
+    write(course / "ours", {selection.LIST: b"lessons/logs/1.log\nlessons/exam.csv"})
+    for number, files in {"00": set(), "70": {"logs/1.log"}, "71": {"logs/1.log", "exam.csv"}}.items():
+        command(f"release --for-learners edition --extra ours --lessons {number}")
+        assert {name for name in ("logs/1.log", "exam.csv") if (course / "edition/lessons" / name).exists()} == files
+
+
 def warnings_in(output):
     """Return the warnings, apart from those about the course's files that this small copy of it lacks."""
     lines = [line for line in output.splitlines() if line.startswith("warning")]
