@@ -27,6 +27,7 @@ ATTEMPTS = 3  # See `attempts.retries`.
 KEY = re.compile(r"[0-9a-f]{16} [0-9]{1,6}")
 QUICK_S = 0.5  # Most children end within this time, so their processor time need not be measured.
 EXITED = "your code exited before the tests had finished; remove the call that ends the process"
+STACK_OVERFLOW = (-signal.SIGSEGV, -signal.SIGBUS)  # The second is the exit status on macOS.
 CRASHED = (
     "the process running your code crashed, possibly because a thread's recursion overflowed its stack; "
     "use a loop, or call `threading.stack_size(8 << 20)` before the thread starts"
@@ -257,7 +258,7 @@ def _ending(child: Child, has_stalled: bool) -> Decided | ChildEnded:
         return Decided(Outcome.FAIL, failure.message, evidence=failure.lines[:-1] if len(failure.frames) > 1 else ())
     if failure and failure.frames and not failure.frames[-1].file.startswith("<"):
         return Decided(Outcome.FAIL, f"the tests raised {failure.lines[-1]}", evidence=failure.lines)
-    if not failure and child.exit_status == -signal.SIGSEGV:  # A notebook's threads have larger stacks than ours.
+    if not failure and child.exit_status in STACK_OVERFLOW:  # A notebook's threads have larger stacks than ours.
         return Decided(Outcome.FAIL, CRASHED, cause=Cause.KILLED)
     if failure.kind != "SystemExit" if failure else (child.exit_status or 0) < 0:
         return ChildEnded(child, "the tests to finish")
