@@ -75,7 +75,8 @@ def record_wordings(changes: Mapping[Path, str | None], generated: Mapping[str, 
     for lesson in catalogue.lessons():
         name = f"{lesson.notebook}.ipynb"
         text = changes.get(catalogue.notebook_folder(lesson) / name)
-        if not text or not any(conversion.WRITTEN_ANSWER in conversion.tags_of(one) for one in _cells(text)):
+        cells = conversion.cells_of(text) if text else []
+        if not any(conversion.WRITTEN_ANSWER in conversion.tags_of(one) for one in cells):
             continue
         known = _stored(lesson.notebook)
         for version in filter(None, [generated.get(name), text]):
@@ -84,11 +85,7 @@ def record_wordings(changes: Mapping[Path, str | None], generated: Mapping[str, 
 
 
 def _wordings_in(text: str) -> versions.Cells:
-    return {one["id"]: wording(versions.source_of(one), one["cell_type"] == "markdown") for one in _cells(text)}
-
-
-def _cells(text: str) -> list[conversion.Cell]:
-    return json.loads(text)["cells"]
+    return {one["id"]: wording(one["source"], one["cell_type"] == "markdown") for one in conversion.cells_of(text)}
 
 
 def _has_new_check(text: str, earlier: list[versions.Cells]) -> bool:
