@@ -7,6 +7,7 @@ import inspect
 
 import pytest
 
+from labsupport import replay
 from labsupport.checkers.linearizability import linearizable
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft import figure_8, raft
@@ -20,6 +21,7 @@ from labsupport.sim.explore import explore
 from labsupport.sim.world import World
 from labsupport.workloads import Setting
 from labsupport.workloads.clients import AllClients
+from tests.judging import TESTS
 
 
 def methods(code: str) -> dict[str, str]:
@@ -188,3 +190,10 @@ def test_the_duplicate_filter_rejects_an_id_that_it_has_forgotten():
     assert all(requests.accept(request_id) for request_id in range(10))
     assert not any(requests.accept(request_id) for request_id in range(10))
     assert len(requests.recent_ids) == 3
+
+
+def test_a_leader_may_append_while_the_request_that_deposes_it_is_in_transit():
+    """With this seed, the timer of a batch of reads fires just before a request that fails the consistency check."""
+    answer = TESTS / "right_answers" / "10.5" / "batched_reads.py"
+    world = replay("10.5", answer, case="a node is compared with the rules during a random conversation", seed=775419)
+    assert world.violation is None
