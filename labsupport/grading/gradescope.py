@@ -52,7 +52,7 @@ def export(arguments: argparse.Namespace) -> int:
         )
     if arguments.lesson in catalogue.INSTRUCTORS_NUMBERS - {one.number for one in catalogue.lessons()}:
         raise LearnerError(
-            f"There is no autograder for lesson {arguments.lesson}.",
+            f"The course has no lesson {arguments.lesson} for which to build an autograder.",
             cause="Gradescope covers only the course's lessons, and not the notebooks in a folder of your own",
             do="download the submissions, and grade them with `python3 -m labsupport grade --extra FOLDER`",
         )
