@@ -231,8 +231,9 @@ def test_grade_uses_landlock_and_states_its_limits(tmp_path, monkeypatch):
 def test_a_question_that_needs_a_socket_is_told_the_limit(tmp_path):
     given = "import socket\nserver = socket.create_server(('127.0.0.1', 0))"
     answer = "port = server.getsockname()[1]"
+    essay = authoring.text(authoring.solution("Ours"), "points-1")  # Its recorded wordings lie in a closed folder.
     own = tmp_path / "own"
-    authoring.save(own / "solutions" / authoring.NAME, [given, authoring.solution(answer), "assert port"])
+    authoring.save(own / "solutions" / authoring.NAME, [given, authoring.solution(answer), "assert port", essay])
     authoring.labsupport("release", "--extra", own)
     cells = authoring.answered(own / "lessons" / authoring.NAME, {"60.1": answer})
     authoring.save(tmp_path / "in" / "ann" / authoring.NAME, cells)

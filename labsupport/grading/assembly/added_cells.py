@@ -55,7 +55,7 @@ def added_or_edited(
     given = {cell.id: cell for cell in (*pristine.cells, *pristine.prose)}
     # A cell is recognized by its text, because some editors replace the cells' IDs.
     unchanged = {_wording(cell) for cell in given.values()}
-    unchanged.update(wording for _, wording in additions.wordings_of(pristine.lesson.notebook))
+    unchanged.update(wording for _, wording in pristine.wordings)
     times = collections.Counter(cell.id for cell in submitted)
     for cell in submitted:
         original = given.get(cell.id)
@@ -75,7 +75,7 @@ def as_released(pristine: Pristine, submitted: Sequence[Cell]) -> set[Cell]:
     A question's cell counts only with its placeholder, because the earlier wording may have asked nothing.
     """
     questions = {cell.id for cell in pristine.prose if WRITTEN_ANSWER in cell.tags}
-    earlier = additions.wordings_of(pristine.lesson.notebook) - {(one.id, _wording(one)) for one in pristine.prose}
+    earlier = pristine.wordings - {(one.id, _wording(one)) for one in pristine.prose}
     return {
         cell
         for cell in submitted

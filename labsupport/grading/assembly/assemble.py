@@ -20,7 +20,7 @@ from labsupport.grading.assembly.attempts import Attempt, Part, Submission
 from labsupport.grading.assembly.notebooks import Cell, parse, read
 from labsupport.lessons import catalogue, omissions
 from labsupport.node.verdict import Outcome
-from labsupport.publish import conversion, starters
+from labsupport.publish import additions, conversion, starters
 from labsupport.questions.question import MAGIC, SETUP_CELL, Question, call_in, checked
 
 # To identify a submitted notebook, the grader scores how well it matches each lesson. The score rises by this much for
@@ -93,6 +93,7 @@ class Pristine:
 
     Attributes:
         prose: Its text cells if it asks for a written answer, and otherwise nothing.
+        wordings: For such a lesson, `additions.wordings_of` it. The sandbox's user may be unable to read that file.
     """
 
     lesson: Lesson
@@ -100,6 +101,7 @@ class Pristine:
     answers: Mapping[str, Cell]
     checks: Mapping[str, Cell]
     prose: tuple[Cell, ...] = ()
+    wordings: frozenset[tuple[str, str]] = frozenset()
 
     @classmethod
     def of(cls, lesson: Lesson, folder: pathlib.Path | None = None) -> Pristine:
@@ -140,7 +142,8 @@ class Pristine:
                 cause=f"{catalogue.solved_notebook(lesson)} was edited after the last release",
                 do="run `python3 -m labsupport release`, which applies the edit or explains what is missing",
             )
-        return cls(lesson, tuple(cells), answers, checks, tuple(prose))
+        wordings = frozenset(additions.wordings_of(lesson.notebook) if prose else ())
+        return cls(lesson, tuple(cells), answers, checks, tuple(prose), wordings)
 
     def only(self, chosen: Collection[str]) -> Pristine:
         """Return a copy of this lesson that has only the chosen exercises."""
