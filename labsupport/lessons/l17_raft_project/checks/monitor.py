@@ -550,7 +550,7 @@ class Monitor(Observer):
                 f"{claim}, which differs by more than one server",
                 kind=Rule.EXPECTATION,
                 nodes=[leadership.server],
-                requirement="servers are added and removed one at a time",  # The goal has no number to cite.
+                requirement="configuration entry",
             )
         if last_change.log_index > self._committable:
             sentence = f"{claim} before the previous change, at {last_change}, was committed"
