@@ -79,15 +79,15 @@ def test_a_learner_checks_a_project_submits_and_updates(course, tmp_path):
 
 
 def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(course):
-    mkdir, copy, plan, release, grade, review, grade_late = commands(DOCS / "first-week.md")
+    mkdir, copy, release, plan, grade, review, grade_late = commands(DOCS / "first-week.md")
     run(mkdir, course)
     run(copy, course)
     term = course / "results/term.toml"
     policy = term.read_text("utf-8").replace("# time_zone", "time_zone")
     term.write_text(policy.replace('# due = ""', 'due = "2027-03-14 23:59"'), "utf-8")
-    assert "week-01" in run(plan, course)
     run(release, course)
     assert (course / "course.zip").exists()
+    assert "week-01" in run(plan, course)
 
     solved = (ROOT / "solutions" / FIRST).read_bytes()
     download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
