@@ -169,3 +169,13 @@ def test_the_rest_of_a_comment_is_not_taken_for_an_author(tmp_path):
         authors("ann,12,well done, Bo")
     for line in ("ann,12,a laptop,Bo", "ann,12,, Bo", "ann, 12, a laptop, Bo"):
         assert authors(line) == {("ann", "12"): ["Bo"]}
+
+
+@pytest.mark.parametrize(
+    ("line", "cause"),
+    [("pair,12,,,,,Ann, Bo", "separate authors with semicolons"), ("ann,12,,7,5,,,,good", "more cells than")],
+)
+def test_the_last_column_takes_no_second_author_and_no_rest_of_a_decimal_comma(line, cause, tmp_path):
+    (tmp_path / "changes.csv").write_text(f"{instructor.HEADER}{line}\n", "utf-8")
+    with pytest.raises(LearnerError, match=f"(?s)line 2.*{cause}"):
+        instructor.read_changes(tmp_path)

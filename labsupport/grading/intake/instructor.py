@@ -291,15 +291,17 @@ def _cells(where: str, table: Table, row: Row, columns: Mapping[str, int]) -> di
     """Return a row's cells by column name. If unquoted commas split the comment into several cells, rejoin them."""
     cells = {name: row.cell(columns.get(name)) for name in COLUMNS.values()}
     comment = columns.get("comment")
-    if table.separator and cells["comment"] and cells["belongs_to"] and _continues_comment(row, columns):
+    if table.separator and cells["comment"] and cells["belongs_to"] and (split := _split_text(row, columns)):
+        first, second = split
         raise LearnerError(
-            f"{where}: {cells['belongs_to']!r} is in the column belongs_to, but may be the rest of the comment.",
-            do="put the whole comment in quotation marks; if that is the author, remove the space before the name",
+            f"{where}: {cells[second]!r} is in the column {second}, but may be the rest of the {first} cell.",
+            do="put a comment with a comma in quotation marks, and separate authors with semicolons; if the columns "
+            "are right, remove the space after the comma",
         )
     if not table.overflows(row):
         return cells
-    points = columns.get("points")
-    splits_number = points is not None and bool(re.fullmatch(r"[+-]?\d+,\d+", ",".join(row.cells[points : points + 2])))
+    numbers = [columns[name] for name in ("mark", "points") if name in columns]
+    splits_number = any(re.fullmatch(r"[+-]?\d+,\d+", ",".join(row.cells[start : start + 2])) for start in numbers)
     if comment != len(table.header) - 1 or (splits_number and table.separator == ","):
         raise LearnerError(
             f"{where} has more cells than the header has columns.",
@@ -309,11 +311,11 @@ def _cells(where: str, table: Table, row: Row, columns: Mapping[str, int]) -> di
     return {**cells, "comment": separator.join(row.cells[comment:]).rstrip(f"{separator} ").strip()}
 
 
-def _continues_comment(row: Row, columns: Mapping[str, int]) -> bool:
-    """Return whether the cell belongs_to follows the comment after a space, as the rest of a sentence would."""
-    comment = columns["comment"]
-    author = columns["belongs_to"]
-    return author == comment + 1 and row.cells[author].startswith(" ") and not row.cells[comment].startswith(" ")
+def _split_text(row: Row, columns: Mapping[str, int]) -> tuple[str, str] | None:
+    """Return the columns comment and belongs_to in order, if a space makes the second look like the first's rest."""
+    first, second = sorted(["comment", "belongs_to"], key=columns.__getitem__)
+    is_spaced = row.cells[columns[second]].startswith(" ") and not row.cells[columns[first]].startswith(" ")
+    return (first, second) if is_spaced and columns[second] == columns[first] + 1 else None
 
 
 def _scope(where: str, text: str, assignments: Collection[str]) -> str:
