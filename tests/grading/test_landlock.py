@@ -237,6 +237,8 @@ def test_a_question_that_needs_a_socket_is_told_the_limit(tmp_path):
     authoring.labsupport("release", "--extra", own)
     cells = authoring.answered(own / "lessons" / authoring.NAME, {"60.1": answer})
     authoring.save(tmp_path / "in" / "ann" / authoring.NAME, cells)
+    without_checks = [cell for cell in cells if "check" not in cell.metadata.get("tags", ())]
+    authoring.save(tmp_path / "in" / "bob" / authoring.NAME, without_checks)  # This needs the lesson's editions.
     program = (
         "import pytest\nfrom labsupport import cli\nfrom tests.grading.test_landlock import without_namespaces\n"
         f"without_namespaces(pytest.MonkeyPatch(), {landlock_abi()})\n"
@@ -245,6 +247,7 @@ def test_a_question_that_needs_a_socket_is_told_the_limit(tmp_path):
     done = subprocess.run([sys.executable, "-c", program], cwd=authoring.ROOT, capture_output=True, text=True)
     printed = " ".join((done.stdout + done.stderr).split())
     assert "a question can open sockets only if" in printed and "another --seed" not in printed, printed
+    assert "PermissionError" not in printed, printed
 
 
 @pytest.mark.long

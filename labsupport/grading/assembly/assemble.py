@@ -142,7 +142,8 @@ class Pristine:
                 cause=f"{catalogue.solved_notebook(lesson)} was edited after the last release",
                 do="run `python3 -m labsupport release`, which applies the edit or explains what is missing",
             )
-        wordings = frozenset(additions.wordings_of(lesson.notebook) if prose else ())
+        has_questions = any(conversion.WRITTEN_ANSWER in cell.tags for cell in prose)
+        wordings = frozenset(additions.wordings_of(lesson.notebook) if has_questions else ())
         return cls(lesson, tuple(cells), answers, checks, tuple(prose), wordings)
 
     def only(self, chosen: Collection[str]) -> Pristine:
