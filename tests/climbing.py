@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import json
 
-from labsupport.grading.assembly.assemble import Pristine
+from labsupport.documents import conversion
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
+from labsupport.submissions.assemble import Pristine
 from tests.judging import TESTS, answer_in
 
 STEPS = TESTS / "steps"

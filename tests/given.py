@@ -14,8 +14,9 @@ import tempfile
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import conversion, edition_files
+from labsupport.instructor.edition import glossary
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, edition, glossary
 
 ROOT = Path(__file__).resolve().parents[1]
 TEMPORARY = tempfile.gettempdir()  # A test may change TMPDIR, and then expect its folder to stay empty.
@@ -82,7 +83,7 @@ def files() -> list[str]:
     tracked = _git_files("--cached")
     added = _git_files("--others", "--exclude-standard")
     projects = {lesson.project_file for lesson in catalogue.lessons()}
-    beside_notebooks = {f"lessons/{name}" for name in (*edition.LESSON_PAGES, *edition.LESSON_TESTS)}
+    beside_notebooks = {f"lessons/{name}" for name in (*edition_files.LESSON_PAGES, *edition_files.LESSON_TESTS)}
     sources = tuple(f"lessons/{name}/" for name in SOURCE_FOLDERS)
     # The guides have learners write projects and reports at the top level, and learners may commit their projects.
     names = {name for name in tracked if name.startswith(sources) or not name.startswith("lessons/")} - projects

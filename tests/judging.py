@@ -24,14 +24,14 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import run_check
 from labsupport.checks.warm_servers import WarmServers
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
-from labsupport.grading.execution import worker
-from labsupport.grading.execution.server_pool import Servers
-from labsupport.grading.sandbox.sandbox import Sandbox, Zygote
+from labsupport.instructor.grading.execution import worker
+from labsupport.instructor.grading.execution.server_pool import Servers
+from labsupport.instructor.grading.sandbox.sandbox import Sandbox, Zygote
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import slips
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from labsupport.view.cards import HAPPENED, VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
 from labsupport.view.climb import Climb

@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from labsupport.environment import programs
-from labsupport.grading.sandbox import confinement
+from labsupport.instructor.grading.sandbox import confinement
 from tests.suite import BROWSERS
 
 

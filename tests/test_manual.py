@@ -13,10 +13,10 @@ import tomlkit
 import labsupport
 from labsupport import cli, formats, locations
 from labsupport.environment import ROOT
-from labsupport.grading.intake.reader import MAX_NOTEBOOKS
-from labsupport.grading.policy.file import PolicyFile
+from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
+from labsupport.submissions.reader import MAX_NOTEBOOKS
 from tests import given
 from tests.manual import CODE_BLOCK, DOCS, PAGES, code_blocks, code_lines
 
@@ -24,7 +24,7 @@ URL = re.compile(r"https?://\S+")
 PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")
 # The website generates the first of these pages, and `update` finds the second in an older clone.
 PAGES_ELSEWHERE = {
-    ("labsupport/publish/site/book/templates/landing.md.jinja", "docs/teaching/outlines.md"),
+    ("labsupport/instructor/site/book/templates/landing.md.jinja", "docs/teaching/outlines.md"),
     ("labsupport/workspace/three_way.py", "docs/planning.md"),
 }
 

@@ -17,8 +17,8 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Requirement
 from labsupport.checks.run import run_check
 from labsupport.environment import ROOT
+from labsupport.instructor.edition.edition import write as write_edition
 from labsupport.lessons import catalogue
-from labsupport.publish.edition import write as write_edition
 from labsupport.view.cards import VERDICT_MIME
 from tests.consent import consenting
 from tests.grading.review.serving import request, served

@@ -16,11 +16,11 @@ import pytest
 
 from labsupport import LearnerError, check_file, replay
 from labsupport.environment import ROOT
-from labsupport.grading import collect
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.intake import submissions
+from labsupport.instructor.grading import collect
+from labsupport.instructor.grading.intake import submissions
 from labsupport.lessons import catalogue
 from labsupport.notebook.answer_file import AnswerFile
+from labsupport.submissions.assemble import Assembled
 from tests.test_own_exercise import CALL, FORGETFUL, LESSON, NOTEBOOK, SETUP, SOLUTION, labsupport, write_course
 
 FILE = "token_server.py"

@@ -16,16 +16,16 @@ import pytest
 
 import labsupport
 from labsupport import locations
-from labsupport.node.messages import Message
-from labsupport.publish.api_reference import pages
-from labsupport.publish.api_reference.contents import (
+from labsupport.instructor.api_reference import pages
+from labsupport.instructor.api_reference.contents import (
     FOR_AUTHORS,
     LESSON_LIBRARIES,
     PYTEST_PLUGIN,
     SUPPORTING_TYPES,
     TOPICS,
 )
-from labsupport.publish.api_reference.entries import Entry, describe
+from labsupport.instructor.api_reference.entries import Entry, describe
+from labsupport.node.messages import Message
 from tests import given
 
 ROOT = Path(__file__).resolve().parents[1]

@@ -19,8 +19,9 @@ import sys
 import pytest
 
 import labsupport
+from labsupport.documents import conversion
+from labsupport.instructor.edition import glossary
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, glossary
 from tests import given
 from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source

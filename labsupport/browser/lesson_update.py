@@ -1,13 +1,13 @@
 """Merge a notebook in the browser's storage with the site's current version of its lesson.
 
-The page's script, `publish/site/lite/lesson_update.js`, calls this module in the notebook's kernel.
+The page's script, `instructor/site/lite/lesson_update.js`, calls this module in the notebook's kernel.
 """
 
 from __future__ import annotations
 
 import json
 
-from labsupport.publish import versions
+from labsupport.documents import versions
 from labsupport.workspace import merge
 
 

@@ -1,6 +1,6 @@
 """Find and display the recorded output of a cell that cannot run in a browser.
 
-`labsupport.publish.site.lite` writes the recordings into the browser edition's copy of this package.
+`labsupport.instructor.site.lite` writes the recordings into the browser edition's copy of this package.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ ISOLATED = "Namespaces hide your files, processes and network from submitted cod
 def main(arguments: argparse.Namespace) -> int:
     """Print the report, and return the exit status. A learner needs no sandbox, so its limits are no failure."""
     try:
-        from labsupport.grading.sandbox import sandbox, users
+        from labsupport.instructor.grading.sandbox import sandbox, users
 
         weaknesses = sandbox.weaknesses()
         warnings = [f"Warning: {warning}" for warning in users.root_warnings(isolated=not weaknesses)]

@@ -36,7 +36,7 @@ class _SingleValue(argparse.Action):
 
 def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     """Add the grading commands to the parser. `command` creates one subcommand."""
-    grade = command("grade", "labsupport.grading.grade", "grade a class's submissions")
+    grade = command("grade", "labsupport.instructor.grading.grade", "grade a class's submissions")
     grade.register("action", None, _SingleValue)
     grade.usage = "%(prog)s [SUBMISSIONS ...] --out DIR [OPTIONS]"
     grade.description = (
@@ -50,7 +50,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     _add_run_options(grade)
 
     words = "review the marks in a browser, and export them to your LMS"
-    review = command("review", "labsupport.grading.review.command", words)
+    review = command("review", "labsupport.instructor.grading.review.command", words)
     review.add_argument("out", type=Path, metavar="DIR", help="the folder that `grade --out` has written")
     review.add_argument("--no-browser", action="store_true", help="print the address instead of opening a browser")
     review.add_argument(
@@ -60,7 +60,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     review.add_argument("--ip", choices=("127.0.0.1", "0.0.0.0"), metavar="ADDRESS", help=words)
 
     words = "judge answers on this machine for `grade --broker`"
-    worker = command("grade-worker", "labsupport.grading.remote.command", words, needs_programs=True)
+    worker = command("grade-worker", "labsupport.instructor.grading.remote.command", words, needs_programs=True)
     words = "notebooks to judge at a time (default: four per core, if the memory allows it)"
     worker.add_argument("--jobs", type=_count, default=0, metavar="N", help=words)
     add_extra_option(worker)
@@ -68,7 +68,7 @@ def offer(command: Callable[..., argparse.ArgumentParser]) -> None:
     _add_server_options(worker, required=True)
 
     words = "build a Gradescope autograder for a lesson"
-    export = command("export", "labsupport.grading.gradescope:export", words)
+    export = command("export", "labsupport.instructor.grading.gradescope:export", words)
     # The choice "otter" only explains why there is no such export.
     export.add_argument("system", choices=["gradescope", "otter"], metavar="gradescope", help="the grading system")
     export.add_argument("lesson", metavar="LESSON", help="the lesson's number, such as 12, or tour")

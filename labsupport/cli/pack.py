@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import argparse
 
-from labsupport.grading import pack
 from labsupport.notebook import progress
+from labsupport.submissions import pack
 
 
 def main(arguments: argparse.Namespace) -> int:

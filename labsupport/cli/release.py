@@ -9,12 +9,13 @@ import functools
 import sys
 from pathlib import Path
 
+from labsupport.documents import conflicts
 from labsupport.errors import LearnerError
+from labsupport.instructor.edition import edits, handout, questions, release, selection, term
+from labsupport.instructor.edition.question_files import Names
+from labsupport.instructor.edition.shelf import Shelf
+from labsupport.instructor.edition.term import Term
 from labsupport.lessons import catalogue
-from labsupport.publish import conflicts, edits, handout, questions, release, selection, term
-from labsupport.publish.question_files import Names
-from labsupport.publish.shelf import Shelf
-from labsupport.publish.term import Term
 
 NEEDS_AN_EDITION = "--include adds files to a learners' edition."
 
@@ -58,7 +59,7 @@ def main(arguments: argparse.Namespace) -> int:
 
 def _with_deadlines(plan: Term, term_file: Path) -> Term:
     """Return `plan` with each assignment's `due`, as the grader reads it."""
-    from labsupport.grading.policy.file import PolicyFile  # Only a term needs the grader's package.
+    from labsupport.instructor.grading.policy.file import PolicyFile  # Only a term needs the grader's package.
 
     policy = PolicyFile(term_file.parent, term_file.name)
     assignments = []
@@ -86,7 +87,9 @@ def _with_solutions(arguments: argparse.Namespace, plan: Term) -> Term:
     earlier = set(catalogue.handed_out(arguments.for_learners))
     kept = set() if handout.NONE in arguments.solutions else earlier
     if arguments.term and (named or kept):
-        from labsupport.grading import open_work  # Importing the grader is slow, and most releases do not need it.
+        from labsupport.instructor.grading import (
+            open_work,  # Importing the grader is slow, and most releases do not need it.
+        )
 
         now = datetime.datetime.now(datetime.timezone.utc)
         # The next class must not inherit the solutions with the edition's folder.

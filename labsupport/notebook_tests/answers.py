@@ -15,16 +15,15 @@ from pathlib import Path
 from labsupport import locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.documents import starters
 from labsupport.errors import LearnerError
-from labsupport.grading import renamed
-from labsupport.grading.assembly import notebooks, projects
-from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.pack import learners_pristine
 from labsupport.node.verdict import Outcome
 from labsupport.notebook.record import Entry
-from labsupport.publish import starters
 from labsupport.questions.question import Question, checked
+from labsupport.submissions import notebooks, projects, renamed
+from labsupport.submissions.assemble import Assembled, Pristine
+from labsupport.submissions.attempts import Part
+from labsupport.submissions.pack import learners_pristine
 
 CELL_TIMEOUT_S = 300
 # A further attempt may include every cell that the learner has added, such as a consumer that runs until it is stopped.

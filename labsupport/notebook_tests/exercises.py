@@ -21,16 +21,16 @@ import pytest
 
 from labsupport import locations
 from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.documents import conversion
 from labsupport.errors import LabError, LearnerError
-from labsupport.grading import renamed
-from labsupport.grading.intake.names import printable
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import history, record
 from labsupport.notebook_tests import answers, kernel
 from labsupport.notebook_tests.kernel import Result
-from labsupport.publish import conversion, edition
 from labsupport.questions.question import Question, checked
+from labsupport.submissions import renamed
+from labsupport.submissions.file_names import printable
 
 REQUIRED_VARIABLE = "LAB_REQUIRED"
 STARTED_VARIABLE = "LAB_TEST_STARTED"
@@ -216,6 +216,6 @@ def _is_released(lesson: Lesson, folder: Path) -> bool:
 def _required() -> Sequence[Lesson]:
     numbers = os.environ.get(REQUIRED_VARIABLE, "")
     try:
-        return edition.chosen_lessons(numbers) if numbers.strip(" ,") else ()
+        return catalogue.chosen_lessons(numbers) if numbers.strip(" ,") else ()
     except LearnerError as error:
         raise LearnerError(f"{REQUIRED_VARIABLE} is {numbers!r}. {error.what}", do=error.do) from None

@@ -23,12 +23,12 @@ from labsupport import environment, locations
 from labsupport.checks import answer_files
 from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.files import INCIDENT_FOLDER
-from labsupport.grading.assembly.attempts import Part
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import record
 from labsupport.notebook_tests.answers import Candidate
 from labsupport.processes import orphans
 from labsupport.services.network import ports
+from labsupport.submissions.attempts import Part
 
 START_TIMEOUT_S = 600
 CHECK_TIMEOUT_S = 3000  # A check limits the answer's time itself, but it may first have to download a server.

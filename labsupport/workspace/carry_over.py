@@ -8,9 +8,9 @@ import shutil
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import versions
+from labsupport.documents.conversion import UNEDITED
 from labsupport.errors import LearnerError, SetupError
-from labsupport.publish import versions
-from labsupport.publish.conversion import UNEDITED
 from labsupport.workspace import corrections, inventory, merge, trust
 from labsupport.workspace.folder import Folder, Record, with_label
 from labsupport.workspace.history import LESSON, History

@@ -14,9 +14,9 @@ import dataclasses
 import sys
 from collections.abc import Mapping
 
+from labsupport.documents import edition_files, versions
 from labsupport.errors import LearnerError, SetupError
 from labsupport.processes import orphans
-from labsupport.publish import edition, versions
 from labsupport.workspace import merge, trust
 from labsupport.workspace.folder import Folder, with_label
 from labsupport.workspace.history import LESSON_ASSETS, History
@@ -52,7 +52,7 @@ def update(folder: Folder) -> None:
             "A Git merge or rebase is in progress, so nothing was updated.",
             do="conclude or abort it as `git status` describes, then update again",
         )
-    if repository.optional("diff", "--name-only", "HEAD", "--", edition.MANIFEST):
+    if repository.optional("diff", "--name-only", "HEAD", "--", edition_files.MANIFEST):
         # The lessons would otherwise return to the last commit's edition, while the package stays.
         raise LearnerError(
             "The edition in this folder is not committed yet, so nothing was updated.",

@@ -8,9 +8,9 @@ import sys
 from pathlib import Path
 
 from labsupport import formats, locations
+from labsupport.documents import conversion, edition_files
 from labsupport.errors import LabError, LearnerError
 from labsupport.formats import version_numbers
-from labsupport.publish import conversion, edition
 from labsupport.workspace import carry_over, clone, contents, download, in_place
 from labsupport.workspace.folder import Folder, opened
 from labsupport.workspace.repository import Repository, is_clone
@@ -69,7 +69,7 @@ def update(arguments: argparse.Namespace) -> int:
             _learn_checkout(folder)
         elif is_clone(path):
             clone.update(folder)
-        elif edition.read_manifest(path):
+        elif edition_files.read_manifest(path):
             docker = f"save the new zip file in your course folder, and run `{DOCKER_UPDATE_ZIP}`"
             native = f"download the new zip file, and run `{locations.PROGRAM} update PATH/TO/course.zip`"
             raise LearnerError(

@@ -11,13 +11,13 @@ from importlib import metadata
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import edition_files, versions
 from labsupport.environment.venv_hooks import SERVER_CONFIG, SERVER_CONFIG_FOLDER, SERVER_EXTENSION
-from labsupport.publish import edition, versions
 
 TEMPLATES = Path(__file__).with_name("templates")
 TEMPLATE_OF = {
     "test_lessons.py": "lesson_tests.py",  # Under its own name, pytest would collect the template too.
-    edition.WORKFLOW: "classroom.yml",
+    edition_files.WORKFLOW: "classroom.yml",
     ".gitignore": "gitignore.txt",
 }
 PYTEST_PLUGIN = "pytest_labsupport.py"
@@ -33,7 +33,7 @@ def files() -> dict[str, bytes]:
     # The course is on no package index, so the workflow installs it from the learner's repository.
     distribution = metadata.distribution("labsupport")
     found[f".github/labsupport-{distribution.version}-py3-none-any.whl"] = _wheel(distribution)
-    return {name: edition.for_learners(name, data) for name, data in found.items()}
+    return {name: edition_files.for_learners(name, data) for name, data in found.items()}
 
 
 def _wheel(distribution: metadata.Distribution) -> bytes:
@@ -58,7 +58,7 @@ def _wheel(distribution: metadata.Distribution) -> bytes:
     wheel = io.BytesIO()
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in members.items():
-            entry = zipfile.ZipInfo(name, edition.ZIP_EPOCH)
+            entry = zipfile.ZipInfo(name, edition_files.ZIP_EPOCH)
             entry.external_attr = 0o644 << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return wheel.getvalue()

@@ -14,8 +14,8 @@ import json
 from collections.abc import Iterable
 
 from labsupport import statements
-from labsupport.publish import conflicts
-from labsupport.publish.versions import cell_digest, source_of
+from labsupport.documents import conflicts
+from labsupport.documents.versions import cell_digest, source_of
 
 HEADING = conflicts.CORRECTION
 

@@ -13,8 +13,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import backups, edition_files, versions
 from labsupport.errors import LearnerError
-from labsupport.publish import backups, edition, versions
 from labsupport.workspace.inventory import GENERATED
 
 VERSION_FILE = "labsupport/formats.py"
@@ -61,8 +61,8 @@ def read(path: Path) -> Download:
     except Exception as error:  # Each decompressor has its own exception types.
         raise _damaged(path, f"cannot be unpacked ({error})") from None
 
-    files = {edition.MANIFEST: found.pop(edition.MANIFEST, b"")}
-    manifest = edition.parse_manifest(files[edition.MANIFEST])
+    files = {edition_files.MANIFEST: found.pop(edition_files.MANIFEST, b"")}
+    manifest = edition_files.parse_manifest(files[edition_files.MANIFEST])
     is_text = all(isinstance(value, str) for entry in manifest.items() for value in entry)
     if not is_text or not manifest.keys() >= {VERSION_FILE, "labsupport/__main__.py"}:
         raise _damaged(path, "has a damaged list of files")
@@ -75,7 +75,7 @@ def read(path: Path) -> Download:
         data = found.get(name, renamed.get(digest))
         if data is None:
             raise _damaged(path, f"lacks {name!r}")
-        if edition.digest_in_manifest(name, data) != digest:
+        if edition_files.digest_in_manifest(name, data) != digest:
             raise _damaged(path, f"has a changed or damaged {name!r}")
         files[name] = data
     listed = set(files.values())
@@ -101,7 +101,7 @@ def _read_zip(path: Path) -> dict[str, bytes]:
 
 
 def _read_folder(path: Path) -> dict[str, bytes]:
-    manifests = [*path.glob(edition.MANIFEST), *path.glob(f"*/{edition.MANIFEST}")]
+    manifests = [*path.glob(edition_files.MANIFEST), *path.glob(f"*/{edition_files.MANIFEST}")]
     root = path / _root(path, (file.relative_to(path).as_posix() for file in manifests))
     paths: list[Path] = []
     for parent, folders, names in os.walk(root):
@@ -113,7 +113,9 @@ def _read_folder(path: Path) -> dict[str, bytes]:
 
 def _root(path: Path, names: Iterable[str]) -> str:
     """Return the prefix that the edition's files have among `names`."""
-    roots = [name.removesuffix(edition.MANIFEST) for name in names if f"/{name}".endswith(f"/{edition.MANIFEST}")]
+    roots = [
+        name.removesuffix(edition_files.MANIFEST) for name in names if f"/{name}".endswith(f"/{edition_files.MANIFEST}")
+    ]
     if not roots:
         raise LearnerError(
             f"{path} is not a learners' edition of the course, so nothing was updated.",

@@ -18,9 +18,9 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 from labsupport import formats, locations
+from labsupport.documents import backups, resuming, versions
 from labsupport.errors import DISK_ERRORS, LearnerError, SetupError
 from labsupport.files import locked, write_atomically
-from labsupport.publish import backups, resuming, versions
 from labsupport.workspace import corrections, merge, swap, trust
 
 

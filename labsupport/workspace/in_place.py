@@ -17,10 +17,10 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import edition_files, lineage, versions
 from labsupport.errors import LearnerError
 from labsupport.formats import version_numbers
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, lineage, versions
 from labsupport.workspace import carry_over
 from labsupport.workspace.download import VERSION_FILE, Download
 from labsupport.workspace.folder import Folder
@@ -37,7 +37,7 @@ def require_applicable(new: Download, path: Path) -> None:
     """Raise a `LearnerError` unless `path` is a learners' edition that `new` can replace."""
     command = f"python3 -m labsupport update --from {shlex.quote(str(path))}"
     move = f"unpack it into another folder, and run `{command}` there"
-    present = edition.read_manifest(path)
+    present = edition_files.read_manifest(path)
     if not present:
         has_source = is_clone(path) or not locations.is_checkout(path)
         usual = f"run `{locations.PROGRAM} update` without a file; or, " if has_source else ""
@@ -64,7 +64,7 @@ def require_applicable(new: Download, path: Path) -> None:
 
 def update(folder: Folder, new: Download) -> None:
     """Bring the edition in `folder` to `new`, and keep the learner's work."""
-    present = edition.read_manifest(folder.path)
+    present = edition_files.read_manifest(folder.path)
     package = {name: data for name, data in new.files.items() if _is_in_package(name)}
     # Top-level files such as pyproject.toml must agree with the package, so they are written right before it.
     others = sorted(new.files.keys() - package.keys(), key=lambda name: ("/" not in name, name))
@@ -105,9 +105,12 @@ def _learn_edition(folder: Folder, present: Mapping[str, str], new: Download) ->
             folder.record.given.setdefault(name, {}).setdefault(digest, shipped.get(name, {}).get(digest, {}))
             folder.record.applied.setdefault(name, digest)
     # The manifest ignores the workflow's required lessons, so it cannot show whether the learner has set them.
-    name = edition.WORKFLOW
+    name = edition_files.WORKFLOW
     workflow = folder.read(name)
-    if workflow and edition.digest_in_manifest(name, workflow) == present.get(name) == folder.record.applied[name]:
+    if (
+        workflow
+        and edition_files.digest_in_manifest(name, workflow) == present.get(name) == folder.record.applied[name]
+    ):
         if workflow != new.files.get(name):
             folder.notes.append(f"{name}: replaced. Backup: {folder.back_up(name, workflow)}")
         folder.learn({name: workflow})
@@ -124,7 +127,7 @@ def _stage_package(folder: Folder, package: Mapping[str, bytes], present: Mappin
         if old == package.get(name):
             continue
         changed.append(name)
-        if old is None or name == edition.MANIFEST or _has_digest(old, present.get(name)):
+        if old is None or name == edition_files.MANIFEST or _has_digest(old, present.get(name)):
             folder.changed += 1
         else:
             backup = folder.back_up(name, old)

@@ -8,9 +8,9 @@ import re
 from pathlib import Path
 
 from labsupport import locations
+from labsupport.documents import backups, edition_files, versions
 from labsupport.errors import SetupError
 from labsupport.files import INCIDENT_FOLDER
-from labsupport.publish import backups, edition, versions
 from labsupport.workspace.folder import Record
 from labsupport.workspace.repository import Repository, is_clone
 
@@ -18,7 +18,7 @@ from labsupport.workspace.repository import Repository, is_clone
 GENERATED = re.compile(
     r"\.(git|venv|lab-.*|ipynb_checkpoints|\w+_cache|hypothesis|DS_Store|.*\.partial)|__pycache__|.*\.(pyc|egg-info)"
 )
-CHECKOUT_FILES = {*edition.FOR_LEARNERS, ".github", ".gitignore", ".gitattributes", ".dockerignore"} - {"lessons"}
+CHECKOUT_FILES = {*edition_files.FOR_LEARNERS, ".github", ".gitignore", ".gitattributes", ".dockerignore"} - {"lessons"}
 # A working folder may lie among unrelated files, so larger entries beside lessons/ are named instead of copied.
 MAX_ENTRY_BYTES = 50_000_000
 
@@ -85,9 +85,9 @@ def _files(path: Path, source: Path, destination: Path, found: Inventory) -> lis
 
 def _edited(names: list[str], source: Path, destination: Path) -> list[str]:
     """Return the files that the learner added to the course's own folders or edited there, as far as that is known."""
-    if manifest := edition.read_manifest(source):
-        digests = {name: edition.digest_in_manifest(name, (source / name).read_bytes()) for name in names}
-        return [name for name in names if name != edition.MANIFEST and manifest.get(name) != digests[name]]
+    if manifest := edition_files.read_manifest(source):
+        digests = {name: edition_files.digest_in_manifest(name, (source / name).read_bytes()) for name in names}
+        return [name for name in names if name != edition_files.MANIFEST and manifest.get(name) != digests[name]]
     if is_clone(source):
         with contextlib.suppress(SetupError):
             repository = Repository(source)

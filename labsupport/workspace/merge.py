@@ -24,9 +24,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from labsupport import formats
-from labsupport.publish import conflicts
-from labsupport.publish.conversion import WRITTEN_ANSWER, describe, fenced
-from labsupport.publish.versions import Cells, cell_digest, digest, source_of
+from labsupport.documents import conflicts
+from labsupport.documents.conversion import WRITTEN_ANSWER, describe, fenced
+from labsupport.documents.versions import Cells, cell_digest, digest, source_of
 from labsupport.questions.question import MAGIC
 from labsupport.workspace import corrections, definitions, order
 

@@ -17,8 +17,8 @@ import re
 from pathlib import Path
 from typing import Any
 
+from labsupport.documents import backups
 from labsupport.files import SAVED_TEXT_FOLDER, locked, write_atomically
-from labsupport.publish import backups
 
 MAX_VERSIONS = 40
 RECENT_VERSIONS = 15

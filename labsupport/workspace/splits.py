@@ -6,8 +6,8 @@ part, away from the text that it comments on.
 
 from __future__ import annotations
 
-from labsupport.publish.conversion import is_for_learners
-from labsupport.publish.versions import source_of
+from labsupport.documents.conversion import is_for_learners
+from labsupport.documents.versions import source_of
 from labsupport.workspace.merge import Cell, text_cell
 
 CellsById = dict[str, Cell]

@@ -34,7 +34,7 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.errors import LabBug, SetupError
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch
 from tests import given

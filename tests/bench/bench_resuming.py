@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from unittest import mock
 
+from labsupport.documents import conversion, resuming
 from labsupport.environment import ROOT
 from labsupport.errors import LabBug
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, resuming
 from tests.bench.copies import released_copy
 from tests.lessons.kernel import opened
 from tests.lessons.shown import verdicts

@@ -23,13 +23,13 @@ from tests.grading.downloads import FIRST
 GRADE = """
 import sys
 from labsupport import cli
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 sys.exit(grade.main(cli._parser().parse_args(["grade", "--allow-unsandboxed", "--seed", "7", *sys.argv[1:]])))
 """
 # A process's time counts only if an ancestor waits for it, so this program adopts the orphans of the command.
 TOTAL = """
 import contextlib, os, subprocess, sys
-from labsupport.grading.sandbox import watch
+from labsupport.instructor.grading.sandbox import watch
 watch.adopt_orphans()
 subprocess.run(sys.argv[2:], cwd=sys.argv[1], check=True)
 with contextlib.suppress(ChildProcessError):

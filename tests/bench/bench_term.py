@@ -21,11 +21,11 @@ from typing import NamedTuple
 from unittest import mock
 
 from labsupport.environment import ROOT
-from labsupport.grading import grade
-from labsupport.grading.execution.orders import Judgment, Reply
-from labsupport.grading.intake import reader
-from labsupport.grading.intake.contents import FileContents, FileRequest
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.execution.orders import Judgment, Reply
 from labsupport.lessons import catalogue
+from labsupport.submissions import reader
+from labsupport.submissions.contents import FileContents, FileRequest
 from tests.grading.downloads import FIRST, notebook, zipped
 
 SIZES = (300, 3_000)
@@ -35,7 +35,7 @@ FILL = "import sys; from tests.bench.bench_term import fill; fill(sys.argv[1], *
 MEASURE = """
 import resource, sys, time
 from labsupport import cli
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 assert grade.main(cli._parser().parse_args(sys.argv[1:])) == 0
 peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 print(time.process_time(), peak / (1e6 if sys.platform == "darwin" else 1e3))

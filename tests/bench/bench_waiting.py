@@ -54,8 +54,8 @@ SAMPLE_INTERVAL_S = 0.02
 PROGRAM = """
 import json as _json, linecache, pathlib, sys, time
 from labsupport import check, check_file as _check_file
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from labsupport.lessons import catalogue
 from labsupport.services.lifecycle.base import Service
 

@@ -8,8 +8,8 @@ import re
 import pytest
 
 from labsupport.checks.answer import Answer
-from labsupport.grading import grade
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard

@@ -7,7 +7,7 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise, Requirement
 from labsupport.checks.run import production_case, run_check, situation
-from labsupport.grading.execution.causes import reason_for_review, with_memory_limit
+from labsupport.instructor.grading.execution.causes import reason_for_review, with_memory_limit
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome, Verdict
 from labsupport.observe.child.failures import Failure

@@ -15,7 +15,7 @@ import pytest
 from labsupport import __main__, cli, environment
 from labsupport.environment import programs
 from labsupport.errors import SetupError
-from labsupport.publish import release
+from labsupport.instructor.edition import release
 from labsupport.workloads import command
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -165,7 +165,7 @@ def test_a_failed_download_names_its_cause_and_a_command_and_can_be_repeated(beg
 
 
 def test_gradescopes_setup_grades_on_the_preferred_python_or_stops(begun, mirror, tmp_path):
-    setup = (ROOT / "labsupport" / "grading" / "gradescope_setup.sh").read_text()
+    setup = (ROOT / "labsupport" / "instructor" / "grading" / "gradescope_setup.sh").read_text()
     [choice] = [line for line in setup.splitlines() if line.startswith("python=")]
     (tmp_path / "image").mkdir()
     (tmp_path / "image" / "python3").symlink_to(REAL)

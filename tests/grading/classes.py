@@ -8,7 +8,7 @@ import sys
 
 import psutil
 
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 from labsupport.processes import orphans, reaper
 
 CORPUS = pathlib.Path(__file__).parent / "corpus"
@@ -39,6 +39,6 @@ def sandboxed() -> list[int]:
     found = []
     for process in psutil.process_iter(["cmdline", "environ"]):
         ours = mark in (process.info["environ"] or {}).get(reaper.MARKER, "")
-        if ours and "labsupport.grading.sandbox.zygote" in (process.info["cmdline"] or []):
+        if ours and "labsupport.instructor.grading.sandbox.zygote" in (process.info["cmdline"] or []):
             found.append(process.pid)
     return found

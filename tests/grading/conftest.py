@@ -11,9 +11,9 @@ import socket
 import pytest
 
 from labsupport.checks.run import DEFAULT_SEED
-from labsupport.grading import grade as grader
-from labsupport.grading.review import desk
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading import grade as grader
+from labsupport.instructor.grading.review import desk
+from labsupport.instructor.grading.sandbox import sandbox
 from tests.grading import downloads
 from tests.grading.classes import graded, outcomes, sandboxed
 from tests.grading.downloads import HEADER, run

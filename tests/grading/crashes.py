@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from unittest import mock
 
-from labsupport.grading.journal import Journal
+from labsupport.instructor.grading.journal import Journal
 
 WRITES = [(os, "replace"), (os, "link"), (os, "rmdir"), (Path, "rename"), (Journal, "put")]
 

@@ -21,14 +21,14 @@ from typing import Any
 from unittest import mock
 
 from labsupport import cli
-from labsupport.grading import grade, records
-from labsupport.grading.execution.orders import Code, Judgment, Order, Reply
-from labsupport.grading.intake import reader
-from labsupport.grading.results import Results
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.edition import release
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.execution.orders import Code, Judgment, Order, Reply
+from labsupport.instructor.grading.results import Results
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.publish import release
+from labsupport.submissions import reader, records
 from tests import given
 
 MODULES = tuple(catalogue.lesson_modules()[:2])

@@ -9,15 +9,14 @@ from markupsafe import Markup
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_raw_cell
 
 from labsupport.checks.exercise import Lesson
-from labsupport.grading import pack
-from labsupport.grading.assembly import added_cells, notebooks, written
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.written_cells import Shrinker
-from labsupport.grading.intake.contents import FileRequest
-from labsupport.grading.intake.reader import Reader
-from labsupport.grading.reports import pages
+from labsupport.documents.conversion import TEXT_STUB, WRITTEN_ANSWER
+from labsupport.instructor.grading.reports import pages
 from labsupport.lessons import catalogue
-from labsupport.publish.conversion import TEXT_STUB, WRITTEN_ANSWER
+from labsupport.submissions import added_cells, notebooks, pack, written
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.contents import FileRequest
+from labsupport.submissions.reader import Reader
+from labsupport.submissions.written_cells import Shrinker
 from labsupport.workspace import merge
 from tests.grading.review.test_prose import pasted, picture
 from tests.questions.authoring import NAME, labsupport, save, solution, text

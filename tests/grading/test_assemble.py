@@ -10,11 +10,11 @@ import pytest
 from grading_course import RIGHT
 
 from labsupport import statements
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
+from labsupport.instructor.edition import release
 from labsupport.lessons import catalogue
-from labsupport.publish import release
 from labsupport.slicing import Program
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 
 PRISTINE = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
 

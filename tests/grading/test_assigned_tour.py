@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from labsupport.grading.reports import comments
+from labsupport.instructor.grading.reports import comments
 from labsupport.lessons import catalogue
 from tests import given
 from tests.grading import downloads

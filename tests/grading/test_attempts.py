@@ -13,7 +13,7 @@ import pytest
 from grading_course import RIGHT, STUBS
 from nbclient import NotebookClient
 
-from labsupport.grading.assembly import notebooks
+from labsupport.submissions import notebooks
 from tests.grading.classes import graded
 
 CLOCK = RIGHT["99.1"]

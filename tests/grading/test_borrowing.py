@@ -8,12 +8,12 @@ import sys
 
 import pytest
 
-from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.assembly.borrowing import PART_OF, borrowed
-from labsupport.grading.assembly.notebooks import read
+from labsupport.instructor.grading.assembly.borrowing import PART_OF, borrowed
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft import raft
+from labsupport.submissions.assemble import Assembled, Pristine
+from labsupport.submissions.attempts import Part
+from labsupport.submissions.notebooks import read
 from tests import given
 from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source

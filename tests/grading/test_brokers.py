@@ -17,8 +17,8 @@ import psutil
 import pytest
 
 from labsupport.checks.run import DEFAULT_SEED
-from labsupport.grading import grade
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.processes import orphans, reaper
 from tests.waiting import until
 

@@ -16,10 +16,10 @@ import tarfile
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.intake import reader
-from labsupport.grading.results import Status
-from labsupport.grading.review import desk
+from labsupport.instructor.grading.results import Status
+from labsupport.instructor.grading.review import desk
 from labsupport.lessons import catalogue
+from labsupport.submissions import reader
 from tests.grading import crashes, downloads, resubmitting
 from tests.grading.resubmitting import FULL, THIN, Version
 from tests.grading.review.serving import Review

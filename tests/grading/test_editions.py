@@ -6,10 +6,10 @@ import random
 
 import pytest
 
-from labsupport.grading.assembly import editions, notebooks
-from labsupport.grading.assembly.assemble import Pristine
+from labsupport.documents import additions, versions
 from labsupport.lessons import catalogue
-from labsupport.publish import additions, versions
+from labsupport.submissions import editions, notebooks
+from labsupport.submissions.assemble import Pristine
 from tests.releases.stored import all_notebooks
 
 LESSONS = {lesson.notebook: lesson for lesson in catalogue.lessons()}

@@ -13,12 +13,12 @@ import pytest
 
 from labsupport.environment import ROOT
 from labsupport.errors import LabError
-from labsupport.grading import gradescope
-from labsupport.grading.assembly import python_versions
-from labsupport.grading.execution.pool import Pool
-from labsupport.grading.sandbox import sandbox
-from labsupport.grading.sandbox.limits import ResourceLimits
+from labsupport.instructor.grading import gradescope
+from labsupport.instructor.grading.execution.pool import Pool
+from labsupport.instructor.grading.sandbox import sandbox
+from labsupport.instructor.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
+from labsupport.submissions import python_versions
 from tests.grading.test_layouts import in_folder, node, notebook, parsed, write
 
 ECHOER = catalogue.solution_of(catalogue.find("00.1"))

@@ -9,7 +9,7 @@ import pytest
 from labsupport import cli
 from labsupport.environment import ROOT
 from labsupport.errors import LearnerError
-from labsupport.grading.policy.file import PolicyFile
+from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue
 from labsupport.problems import faulty_programs
 from tests.grading.downloads import FIRST, PARTLY, RIGHT_SECOND, SECOND

@@ -13,9 +13,9 @@ import zipfile
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import gradescope
+from labsupport.instructor.edition import edition, release
+from labsupport.instructor.grading import gradescope
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, release
 from tests import given
 from tests.lessons.edited_solution import full_source
 

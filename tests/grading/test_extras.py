@@ -10,7 +10,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import run_check
 from labsupport.errors import SetupError
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.lessons.l03_thrift.checks import thrift_calls
 from labsupport.node.verdict import Outcome

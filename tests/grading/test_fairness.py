@@ -11,10 +11,10 @@ import re
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import totals
-from labsupport.grading.intake.instructor import Adjustment
-from labsupport.grading.policy.rules import Assignment, Policy, Rules
-from labsupport.grading.results import Paper
+from labsupport.instructor.grading import totals
+from labsupport.instructor.grading.intake.instructor import Adjustment
+from labsupport.instructor.grading.policy.rules import Assignment, Policy, Rules
+from labsupport.instructor.grading.results import Paper
 from tests.grading import downloads
 from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, SECOND, notebook
 from tests.grading.test_decisions import CANVAS, attempt

@@ -3,7 +3,7 @@
 import pytest
 
 from labsupport import build, locations
-from labsupport.grading.fingerprint import fingerprint
+from labsupport.instructor.grading.fingerprint import fingerprint
 
 COURSE_FILES = ("pyproject.toml", "lessons/idl/greeter.proto")
 

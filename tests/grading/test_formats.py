@@ -17,12 +17,13 @@ import subprocess
 import pytest
 
 from labsupport import cli, formats
+from labsupport.documents import additions
 from labsupport.errors import LearnerError
-from labsupport.grading import grade, migration
-from labsupport.grading.reports import tables
-from labsupport.grading.results import Status
+from labsupport.instructor.edition import release
+from labsupport.instructor.grading import grade, migration
+from labsupport.instructor.grading.reports import tables
+from labsupport.instructor.grading.results import Status
 from labsupport.lessons import catalogue
-from labsupport.publish import additions, release
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, RIGHT, run
 from tests.releases.json_keys import keys_of

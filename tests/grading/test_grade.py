@@ -16,19 +16,19 @@ import pytest
 from grading_course import RIGHT
 
 from labsupport.errors import LearnerError
-from labsupport.grading import collect, grade, results
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.decisions import Decisions
-from labsupport.grading.intake import instructor, submissions
-from labsupport.grading.reports import tables
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading import collect, grade, results
+from labsupport.instructor.grading.decisions import Decisions
+from labsupport.instructor.grading.intake import instructor, submissions
+from labsupport.instructor.grading.reports import tables
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.processes import orphans
+from labsupport.submissions.assemble import Assembled
 from tests.grading.classes import graded, outcomes, sandboxed
 from tests.waiting import until
 
 PROGRAM = """
 import pathlib, sys
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 options = grade.Options(modules=("grading_course",), seed=7, jobs=1)
 grade.grade([sys.argv[1]], pathlib.Path(sys.argv[2]), options, lambda done, of: print(done, flush=True))
 """

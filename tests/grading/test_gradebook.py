@@ -8,19 +8,19 @@ import datetime
 import grading_course
 import pytest
 
-from labsupport.grading.assembly.assemble import Assembled, Pristine
-from labsupport.grading.collect import Notebook, candidates
-from labsupport.grading.decisions import Decisions
-from labsupport.grading.execution.orders import Judgment, Reply
-from labsupport.grading.gradebook import Filed, Folder, Gradebook
-from labsupport.grading.intake.instructor import Changes
-from labsupport.grading.intake.lms_names import LmsName, System
-from labsupport.grading.intake.submissions import HandIn, Owner
-from labsupport.grading.journal import Journal, verdict_key
-from labsupport.grading.judging import Judge
-from labsupport.grading.policy.rules import Assignment, Policy, Rules
-from labsupport.grading.verdicts import Verdicts
+from labsupport.instructor.grading.collect import Notebook, candidates
+from labsupport.instructor.grading.decisions import Decisions
+from labsupport.instructor.grading.execution.orders import Judgment, Reply
+from labsupport.instructor.grading.gradebook import Filed, Folder, Gradebook
+from labsupport.instructor.grading.intake.instructor import Changes
+from labsupport.instructor.grading.intake.lms_names import LmsName, System
+from labsupport.instructor.grading.intake.submissions import HandIn, Owner
+from labsupport.instructor.grading.journal import Journal, verdict_key
+from labsupport.instructor.grading.judging import Judge
+from labsupport.instructor.grading.policy.rules import Assignment, Policy, Rules
+from labsupport.instructor.grading.verdicts import Verdicts
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions.assemble import Assembled, Pristine
 
 RAN = ("99.1", "99.2")
 LESSON = Pristine.of(grading_course.LESSON, grading_course.FOLDER).only(RAN)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import collect
-from labsupport.grading.intake import names
+from labsupport.instructor.grading.intake import names
+from labsupport.submissions import contents
 from tests.grading.downloads import (
     FIRST,
     PARTLY,
@@ -213,12 +213,12 @@ def versions(wrong: int) -> dict[str, bytes]:
 
 
 def test_every_version_up_to_the_limit_is_graded(tmp_path):
-    done = run(tmp_path, versions(collect.MAX_VERSIONS - 1))
+    done = run(tmp_path, versions(contents.MAX_VERSIONS - 1))
     assert (done.points, done.status) == ({"ada": 5}, 0)
 
 
 def test_more_versions_than_the_limit_need_a_review(tmp_path):
-    done = run(tmp_path, versions(collect.MAX_VERSIONS))
+    done = run(tmp_path, versions(contents.MAX_VERSIONS))
     assert done.status == 1 and "submitted 11 different notebooks for lesson 00, and only 10 are graded" in done.printed
 
 

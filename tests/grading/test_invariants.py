@@ -22,8 +22,8 @@ import shutil
 
 import pytest
 
-from labsupport.grading.reasons import Kind
 from labsupport.lessons import catalogue
+from labsupport.submissions.reasons import Kind
 from tests.grading import downloads, model_lms, resubmitting
 from tests.grading.instructors import ASSIGNMENT, InReview, InTable, as_extension
 from tests.grading.model_marks import LAST_DAY, Record, answers

@@ -5,13 +5,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.assembly.attempts import Attempt, Part
-from labsupport.grading.execution.orders import Judgment, Reply
-from labsupport.grading.journal import Journal
-from labsupport.grading.judging import Judge
-from labsupport.grading.verdicts import Verdicts
+from labsupport.instructor.grading.execution.orders import Judgment, Reply
+from labsupport.instructor.grading.journal import Journal
+from labsupport.instructor.grading.judging import Judge
+from labsupport.instructor.grading.verdicts import Verdicts
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions.assemble import Assembled
+from labsupport.submissions.attempts import Attempt, Part
 
 REFERENCE = Assembled("12.1", parts=(Part("x-12-1", "reference"),))
 LESSON = SimpleNamespace(lesson=SimpleNamespace(exercises=[SimpleNamespace(id="12.1")]), references={"12.1": REFERENCE})

@@ -14,12 +14,12 @@ import types
 import psutil
 import pytest
 
-from labsupport.grading import grade
-from labsupport.grading.sandbox import confinement, landlock, sandbox, users
-from labsupport.grading.sandbox.limits import ResourceLimits
+from labsupport.instructor.edition import release
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.sandbox import confinement, landlock, sandbox, users
+from labsupport.instructor.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
 from labsupport.observe.child import ChildEnded
-from labsupport.publish import release
 from tests.grading.classes import RIGHT, graded, outcomes, sandboxed
 from tests.grading.conftest import UNTOLD, graded_corpus, listener_on_a_low_port
 from tests.grading.test_grade import hand_in
@@ -55,7 +55,7 @@ REFUSED = [
     "resource.prlimit(pid, resource.RLIMIT_NOFILE, (1, 1))",
     "os.setpriority(os.PRIO_PROCESS, pid, 19)",
     *(f"open(f'/proc/{{pid}}/{name}', 'rb')" for name in ("cmdline", "environ", "mem")),
-    "from labsupport.grading.sandbox import isolation; isolation.forbid_tracing()",
+    "from labsupport.instructor.grading.sandbox import isolation; isolation.forbid_tracing()",
     "socket.socket(socket.AF_UNIX).connect(unix)",
     "multiprocessing.get_context('spawn').Lock()",
     "socket.socketpair(type=socket.SOCK_DGRAM)",
@@ -189,7 +189,7 @@ def test_root_in_a_default_container_sees_the_deleted_files_of_the_sandboxs_user
         pytest.skip("dropping a capability needs root and setpriv")
     code = f"""
 import subprocess, tempfile
-from labsupport.grading.sandbox import watch
+from labsupport.instructor.grading.sandbox import watch
 pipe, file = subprocess.PIPE, tempfile.TemporaryFile()
 with subprocess.Popen(["cat"], bufsize=0, stdin=pipe, stdout=pipe, stderr=file, user={UID}, group={UID}) as cat:
     cat.stdin.write(b"x"), cat.stdout.read(1)

@@ -16,12 +16,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from labsupport.grading import collect
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.intake import submissions
-from labsupport.grading.intake.reader import Reader
+from labsupport.instructor.grading import collect
+from labsupport.instructor.grading.intake import submissions
 from labsupport.lessons import catalogue
 from labsupport.observe.child.main import unload_files, write_files
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.reader import Reader
 from tests.given import source_of
 
 

@@ -13,8 +13,8 @@ import nbformat
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.reports import canvas
-from labsupport.grading.reports.moodle import ZERO
+from labsupport.instructor.grading.reports import canvas
+from labsupport.instructor.grading.reports.moodle import ZERO
 from labsupport.lessons import catalogue
 from tests.grading import model_lms
 from tests.grading.downloads import (

@@ -12,8 +12,8 @@ import pytest
 from grading_course import RIGHT
 from hypothesis import strategies
 
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import Unreadable, read
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import Unreadable, read
 from tests.grading.classes import graded
 
 PRISTINE = Pristine.of(grading_course.LESSON, grading_course.FOLDER)

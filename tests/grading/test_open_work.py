@@ -7,7 +7,7 @@ import datetime
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.open_work import require_closed
+from labsupport.instructor.grading.open_work import require_closed
 from tests.grading.downloads import RIGHT
 from tests.grading.test_fairness import sheet
 from tests.grading.test_term import DAILY, moodle

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from unittest import mock
 
-from labsupport.grading.assembly.assemble import Pristine
 from labsupport.lessons import catalogue
+from labsupport.submissions.assemble import Pristine
 from tests.grading import downloads
 
 

@@ -8,9 +8,9 @@ import stat
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import migration, record_paths
-from labsupport.grading.reports import exports
-from labsupport.grading.review.desk import Desk
+from labsupport.instructor.grading import migration, record_paths
+from labsupport.instructor.grading.reports import exports
+from labsupport.instructor.grading.review.desk import Desk
 from tests.grading import downloads
 
 CLASS_LIST = 'Student,ID,SIS User ID,SIS Login ID,Section,Lesson 00 (77)\n"Doe, Ann",47,,ann,A,\n'

@@ -6,11 +6,11 @@ import threading
 
 import pytest
 
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution import pace
-from labsupport.grading.execution.orders import Code, Order, Settings
-from labsupport.grading.execution.pace import every
-from labsupport.grading.execution.worker import Grader
+from labsupport.instructor.grading.execution import pace
+from labsupport.instructor.grading.execution.orders import Code, Order, Settings
+from labsupport.instructor.grading.execution.pace import every
+from labsupport.instructor.grading.execution.worker import Grader
+from labsupport.submissions.attempts import Part
 from tests.grading import classes  # noqa: F401 - this import puts the small course on sys.path
 
 

@@ -7,8 +7,8 @@ import zipfile
 import pytest
 
 from labsupport import cli, environment, locations
+from labsupport.instructor.edition import edition
 from labsupport.notebook import record
-from labsupport.publish import edition
 from tests.grading.test_layouts import (
     BLANK,
     CONFIG,

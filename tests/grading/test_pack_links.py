@@ -9,9 +9,9 @@ import zipfile
 import pytest
 
 from labsupport import cli, locations
-from labsupport.grading import linked_files
+from labsupport.documents import edition_files
 from labsupport.lessons import route
-from labsupport.publish import edition
+from labsupport.submissions import linked_files
 from tests.grading.test_layouts import BLANK, RIGHT, write
 from tests.grading.test_pack import START, WITH_MODULE, folder, graded_values  # noqa: F401 - It is a fixture.
 
@@ -73,8 +73,8 @@ def test_a_picture_beyond_the_limit_is_named_and_a_smaller_one_still_fits(tmp_pa
 
 def test_a_file_of_the_edition_is_the_learners_only_once_they_have_changed_it(tmp_path, capsys, monkeypatch):
     given = {"lessons/map.png": b"given", "lessons/sheet.png": b"given", "lessons/syllabus.pdf": b"given"}
-    manifest = {name: edition.digest_in_manifest(name, data) for name, data in given.items()}
-    write(tmp_path, given | {edition.MANIFEST: json.dumps(manifest), "lessons/sheet.png": b"filled in"})
+    manifest = {name: edition_files.digest_in_manifest(name, data) for name, data in given.items()}
+    write(tmp_path, given | {edition_files.MANIFEST: json.dumps(manifest), "lessons/sheet.png": b"filled in"})
     with_text(tmp_path, "![](map.png) ![](sheet.png) [syllabus](syllabus.pdf)")
     monkeypatch.setattr(linked_files, "locations", type(locations)("locations"))
     linked_files.locations.COURSE = tmp_path

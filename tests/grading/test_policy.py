@@ -8,9 +8,9 @@ import re
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import dates
-from labsupport.grading.policy.file import TEMPLATE, PolicyFile
-from labsupport.grading.policy.rules import Rules
+from labsupport.instructor.grading import dates
+from labsupport.instructor.grading.policy.file import TEMPLATE, PolicyFile
+from labsupport.instructor.grading.policy.rules import Rules
 from labsupport.lessons import catalogue
 
 LESSONS = {number: catalogue.lesson(number) for number in ("00", "01", "17")}

@@ -8,8 +8,8 @@ import signal
 import psutil
 import pytest
 
-from labsupport.grading import grade
-from labsupport.grading.execution import pool
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.execution import pool
 from tests.grading.classes import WAITING, graded, options, outcomes, sandboxed
 from tests.grading.test_grade import hand_in
 
@@ -41,7 +41,7 @@ def test_a_process_whose_sandbox_was_killed_is_replaced(tmp_path):
             ended.extend(
                 pid
                 for pid in sandboxed()
-                if "labsupport.grading.execution.worker" in psutil.Process(pid).parent().cmdline()
+                if "labsupport.instructor.grading.execution.worker" in psutil.Process(pid).parent().cmdline()
             )
             for pid in ended:
                 os.kill(pid, signal.SIGKILL)

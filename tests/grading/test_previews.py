@@ -2,9 +2,9 @@
 
 import json
 
-from labsupport.grading.assembly import editions, notebooks
-from labsupport.grading.assembly.assemble import Assembled, Pristine
 from labsupport.lessons import catalogue
+from labsupport.submissions import editions, notebooks
+from labsupport.submissions.assemble import Assembled, Pristine
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, run
 from tests.releases.notebooks import marks_of

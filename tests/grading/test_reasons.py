@@ -5,10 +5,9 @@ import string
 
 import pytest
 
-from labsupport.grading import reasons
-from labsupport.grading.assembly.notebooks import Defect
-from labsupport.grading.intake import advice
-from labsupport.grading.reasons import Kind, Reader, Reason, worded
+from labsupport.submissions import advice, reasons
+from labsupport.submissions.notebooks import Defect
+from labsupport.submissions.reasons import Kind, Reader, Reason, worded
 
 QUOTED = "ask the learner to {x} add a line for it in changes.csv"
 

@@ -11,15 +11,14 @@ import signal
 
 import pytest
 
-from labsupport.grading import records
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution import reading
-from labsupport.grading.execution.orders import Code, Judgment, Order, Reply
-from labsupport.grading.intake import archives
-from labsupport.grading.intake.contents import FileContents, FileRequest, Refusal
-from labsupport.grading.sandbox.sandbox import Sandbox, Zygote
+from labsupport.instructor.grading.execution import reading
+from labsupport.instructor.grading.execution.orders import Code, Judgment, Order, Reply
+from labsupport.instructor.grading.sandbox.sandbox import Sandbox, Zygote
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions import archives, records
+from labsupport.submissions.assemble import Assembled
+from labsupport.submissions.attempts import Part
+from labsupport.submissions.contents import FileContents, FileRequest, Refusal
 from tests.grading.downloads import FIRST, MODULES, RIGHT, notebook, run, tarred, zipped
 
 VERDICT = Verdict("00.1", Outcome.FAIL, "late", evidence=("a",), trace={"events": [1]}, situations=(("one", "failed"),))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from labsupport.grading.review import items
+from labsupport.instructor.grading.review import items
 from labsupport.node.verdict import Outcome
 from tests.grading import downloads
 from tests.grading.downloads import PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED, notebook

@@ -20,15 +20,15 @@ import yaml
 
 from labsupport import RabbitMQ, Redis, cli, environment
 from labsupport.errors import ServiceError, SetupError
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution.orders import Code, Judgment, Order, Reply
-from labsupport.grading.fingerprint import fingerprint
-from labsupport.grading.journal import Journal
-from labsupport.grading.remote import addresses, command
-from labsupport.grading.sandbox import sandbox
-from labsupport.grading.term.ledger import Ledger
+from labsupport.instructor.grading.execution.orders import Code, Judgment, Order, Reply
+from labsupport.instructor.grading.fingerprint import fingerprint
+from labsupport.instructor.grading.journal import Journal
+from labsupport.instructor.grading.remote import addresses, command
+from labsupport.instructor.grading.sandbox import sandbox
+from labsupport.instructor.grading.term.ledger import Ledger
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.services.network import ports
+from labsupport.submissions.attempts import Part
 from tests.grading.classes import RIGHT, graded, outcomes
 from tests.grading.machines import Command, forwarding
 from tests.grading.test_grade import hand_in, verdicts
@@ -36,9 +36,9 @@ from tests.waiting import LIMIT_S, until
 
 environment.add("celery")
 
-from labsupport.grading.remote import pool, worker  # noqa: E402
-from labsupport.grading.remote.broker import Broker  # noqa: E402
-from labsupport.grading.remote.store import Store  # noqa: E402
+from labsupport.instructor.grading.remote import pool, worker  # noqa: E402
+from labsupport.instructor.grading.remote.broker import Broker  # noqa: E402
+from labsupport.instructor.grading.remote.store import Store  # noqa: E402
 
 MODULES = ("grading_course",)
 ONLY = ("99.1", "99.2")

@@ -9,8 +9,8 @@ import re
 
 import pytest
 
-from labsupport.grading.review.forms import Stale
-from labsupport.grading.term.exporting import SAME_FILE
+from labsupport.instructor.grading.review.forms import Stale
+from labsupport.instructor.grading.term.exporting import SAME_FILE
 from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED
 from tests.grading.review.serving import Review, fields, request, served

@@ -14,9 +14,9 @@ import pytest
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import load_check
-from labsupport.grading.assembly import kernel
-from labsupport.grading.sandbox import sandbox, users
-from labsupport.grading.sandbox.limits import ResourceLimits
+from labsupport.instructor.grading.assembly import kernel
+from labsupport.instructor.grading.sandbox import sandbox, users
+from labsupport.instructor.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.processes import linux, orphans

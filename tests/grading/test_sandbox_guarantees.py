@@ -21,7 +21,7 @@ from pathlib import Path
 import pytest
 
 from labsupport import files
-from labsupport.grading.sandbox import host_filter, isolation, landlock, sandbox, seccomp, users, watch
+from labsupport.instructor.grading.sandbox import host_filter, isolation, landlock, sandbox, seccomp, users, watch
 from labsupport.observe.child import ChildEnded
 from labsupport.processes import linux, private_network
 from tests.grading.test_sandbox import ran, started
@@ -44,7 +44,7 @@ except RuntimeError:
 """
 WITHOUT_SETUID = """
 import argparse, pathlib, sys
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 grade.grade = lambda *_: sys.exit("grading starts")
 grade.main(argparse.Namespace(places=[], out=pathlib.Path(sys.argv[1]), json=False, allow_unsandboxed=False))
 """

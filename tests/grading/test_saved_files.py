@@ -15,11 +15,11 @@ from openpyxl.styles import Font
 
 from labsupport import formats
 from labsupport.errors import LearnerError
-from labsupport.grading import journal
-from labsupport.grading.intake import instructor, roster, spreadsheets, table_text, workbooks
-from labsupport.grading.intake.changes_table import ChangesTable
-from labsupport.grading.policy.rules import Policy
-from labsupport.grading.term import class_lists
+from labsupport.instructor.grading import journal
+from labsupport.instructor.grading.intake import instructor, roster, spreadsheets, table_text, workbooks
+from labsupport.instructor.grading.intake.changes_table import ChangesTable
+from labsupport.instructor.grading.policy.rules import Policy
+from labsupport.instructor.grading.term import class_lists
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNTOUCHED, notebook, zipped
 
 NAMES = {

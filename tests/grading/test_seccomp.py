@@ -7,7 +7,7 @@ import struct
 
 import pytest
 
-from labsupport.grading.sandbox import bpf, seccomp
+from labsupport.instructor.grading.sandbox import bpf, seccomp
 from labsupport.processes import linux
 
 ALLOWED = 0x7FFF0000

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.review import items
+from labsupport.instructor.grading.review import items
 from tests.grading import model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, SUMMARY, notebook, zipped
 from tests.grading.model_lms import displayed

@@ -6,12 +6,12 @@ import json
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import gradescope, judging
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution import worker
-from labsupport.grading.execution.orders import Code, Judgment, Order, Settings
+from labsupport.instructor.grading import gradescope, judging
+from labsupport.instructor.grading.execution import worker
+from labsupport.instructor.grading.execution.orders import Code, Judgment, Order, Settings
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions.attempts import Part
 from tests.grading import classes, downloads
 from tests.grading.downloads import PARTLY, SUMMARY, notebook
 from tests.grading.test_term import ANN, BOB

@@ -8,8 +8,8 @@ import redis
 
 from labsupport.checks.run import Decided
 from labsupport.errors import ServiceError
-from labsupport.grading.execution import server_pool
-from labsupport.grading.execution.server_pool import Servers
+from labsupport.instructor.grading.execution import server_pool
+from labsupport.instructor.grading.execution.server_pool import Servers
 from labsupport.node.verdict import Outcome
 from labsupport.services import RabbitMQ, Redis, running_services
 

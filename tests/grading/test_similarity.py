@@ -12,12 +12,13 @@ import grading_course
 import pytest
 from grading_course import RIGHT, STUBS
 
-from labsupport.grading.assembly import similarity
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
-from labsupport.grading.journal import Journal
+from labsupport.instructor.edition import release
+from labsupport.instructor.grading.assembly import similarity
+from labsupport.instructor.grading.journal import Journal
 from labsupport.lessons import catalogue
-from labsupport.publish import release
+from labsupport.submissions.checksums import packed, runs
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from tests.lessons.edited_solution import full_source
 
 SMALL = Pristine.of(grading_course.LESSON, grading_course.FOLDER)
@@ -64,7 +65,7 @@ def owner(key, nodes):
 
 
 def checksums(source):
-    return similarity.packed(similarity.runs(source))
+    return packed(runs(source))
 
 
 def found(pristine=SMALL, exercise="99.5", **answers):
@@ -144,7 +145,7 @@ def test_the_clusters_match_a_brute_force_comparison_of_all_pairs(seed):
             clusters.update(dict.fromkeys(merged, merged))
     expected = sorted({tuple(sorted(cluster)) for cluster in clusters.values() if len(cluster) > 1})
     assert expected
-    packed = {name: similarity.packed(one) for name, one in answers.items()}
+    packed = {name: packed(one) for name, one in answers.items()}
     assert [group.learners for group in similarity._alike("99.1", packed, frozenset())] == expected
 
 

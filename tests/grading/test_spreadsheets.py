@@ -10,8 +10,8 @@ import openpyxl
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.intake import instructor, roster
-from labsupport.grading.intake.instructor import Adjustment
+from labsupport.instructor.grading.intake import instructor, roster
+from labsupport.instructor.grading.intake.instructor import Adjustment
 from tests.grading.downloads import zipped
 
 CLASS = [["learner", "id"], ["Müller, Zoë", 17], ["Ben O’Neill", 18]]

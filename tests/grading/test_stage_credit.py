@@ -6,9 +6,9 @@ import json
 import pytest
 
 from labsupport.checks.staircase import WEIGHTS
-from labsupport.grading.execution.orders import Judgment
-from labsupport.grading.results import Mark
-from labsupport.grading.review import groups, items
+from labsupport.instructor.grading.execution.orders import Judgment
+from labsupport.instructor.grading.results import Mark
+from labsupport.instructor.grading.review import groups, items
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, StageResult, Verdict
 from tests import climbing
@@ -28,7 +28,7 @@ def failure(exercise, done):
 
 @pytest.fixture
 def judged_as(monkeypatch):
-    monkeypatch.setattr("labsupport.grading.assembly.assemble.Pristine.references", property(lambda _: {}))
+    monkeypatch.setattr("labsupport.submissions.assemble.Pristine.references", property(lambda _: {}))
     return lambda judgment: monkeypatch.setattr(downloads, "_judgment", lambda exercise, _: judgment(exercise))
 
 

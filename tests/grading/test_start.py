@@ -9,17 +9,16 @@ import jinja2
 import pytest
 
 from labsupport.environment import ROOT
-from labsupport.grading import record_paths
-from labsupport.grading.assembly import notebooks
-from labsupport.grading.intake import reader
-from labsupport.grading.reports import pages
+from labsupport.instructor.grading import record_paths
+from labsupport.instructor.grading.reports import pages
 from labsupport.lessons import catalogue
+from labsupport.submissions import notebooks, reader
 from tests.grading import downloads
 
 
 @pytest.mark.parametrize(("module", "needed"), [("execution.worker", set()), ("sandbox.zygote", {"IPython"})])
 def test_a_grading_process_imports_only_the_notebook_libraries_that_it_needs(module, needed):
-    program = f"import sys, labsupport.grading.{module}; print(*sys.modules)"
+    program = f"import sys, labsupport.instructor.grading.{module}; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True).split()
     assert {"IPython", "nbformat", "nbclient"}.intersection(loaded) == needed
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.intake import submissions
+from labsupport.instructor.grading.intake import submissions
 
 LESSONS = ("00_start_here", "12_work_queues")
 

@@ -1,9 +1,8 @@
 """The example programs in a submitted course folder are never taken for a learner's missing answers."""
 
-from labsupport.grading.assembly import projects
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.intake import linking
-from labsupport.grading.intake.contents import ParsedNotebook
+from labsupport.submissions import linking, projects
+from labsupport.submissions.assemble import Assembled
+from labsupport.submissions.contents import ParsedNotebook
 from tests.given import ROOT
 
 

@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.reports.moodle import ZERO
+from labsupport.instructor.grading.reports.moodle import ZERO
 from tests.grading import crashes, downloads
 from tests.grading.downloads import FIRST, HEADER, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook, run, zipped
 from tests.grading.review.serving import Review

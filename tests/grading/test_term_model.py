@@ -24,8 +24,8 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
-from labsupport.grading.execution.orders import Judgment
-from labsupport.grading.reports import pages
+from labsupport.instructor.grading.execution.orders import Judgment
+from labsupport.instructor.grading.reports import pages
 from labsupport.node.verdict import Outcome, Verdict
 from tests.grading import crashes, downloads, model_lms
 from tests.grading.downloads import FIRST, SECOND, notebook, run, zipped

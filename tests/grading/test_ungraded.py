@@ -7,8 +7,9 @@ import nbformat
 import pytest
 
 from labsupport import cli, locations
-from labsupport.grading.intake import advice, submissions
+from labsupport.instructor.grading.intake import submissions
 from labsupport.lessons import catalogue
+from labsupport.submissions import advice
 from tests import given
 from tests.grading.test_layouts import in_folder, in_zip, notebook, on_canvas, parsed, write
 

@@ -10,9 +10,9 @@ import pytest
 
 from labsupport import cli
 from labsupport.errors import LearnerError
-from labsupport.grading import grade
-from labsupport.grading.journal import SEED, Journal
-from labsupport.grading.sandbox import confinement, sandbox
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.journal import SEED, Journal
+from labsupport.instructor.grading.sandbox import confinement, sandbox
 from tests.grading import downloads
 
 

@@ -7,10 +7,10 @@ import shutil
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.intake import instructor
-from labsupport.grading.intake.changes_table import ChangesTable
-from labsupport.grading.policy.rules import Policy
-from labsupport.grading.review import groups, items
+from labsupport.instructor.grading.intake import instructor
+from labsupport.instructor.grading.intake.changes_table import ChangesTable
+from labsupport.instructor.grading.policy.rules import Policy
+from labsupport.instructor.grading.review import groups, items
 from labsupport.lessons import catalogue
 from tests.grading import downloads, resubmitting
 from tests.grading.resubmitting import CODE, FULL, POLICY, THIN, Version

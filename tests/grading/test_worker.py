@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution import pace, worker
-from labsupport.grading.execution.orders import Code, Order, Settings
+from labsupport.instructor.grading.execution import pace, worker
+from labsupport.instructor.grading.execution.orders import Code, Order, Settings
 from labsupport.lessons.l02_grpc import idl
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions.attempts import Part
 from tests.grading import classes  # noqa: F401 - this import puts the small course on sys.path
 
 LATE = "import time\ntime.sleep(3.5)\nraise NotImplementedError('one step')"

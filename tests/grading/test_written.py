@@ -6,8 +6,9 @@ import json
 import pytest
 from nbformat.v4 import new_markdown_cell
 
-from labsupport.grading.assembly import notebooks, written
-from labsupport.publish import conversion, navigation
+from labsupport.documents import conversion
+from labsupport.instructor.edition import navigation
+from labsupport.submissions import notebooks, written
 
 REGION = "### BEGIN SOLUTION\nOurs\n### END SOLUTION"
 SOURCES = ["# Title\n\nWhy?", REGION, f"When?\n{REGION}", "The end"]

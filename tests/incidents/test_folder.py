@@ -8,14 +8,14 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from labsupport.grading import pack
-from labsupport.grading.intake import submissions
+from labsupport.documents import versions
 from labsupport.incidents import cards
 from labsupport.incidents.catalogue import SCENARIOS
 from labsupport.incidents.folder import IncidentFolder, notebook_directory, sources_in
-from labsupport.publish import versions
-from labsupport.publish.shelf import Shelf
-from labsupport.publish.site import recordings
+from labsupport.instructor.edition.shelf import Shelf
+from labsupport.instructor.grading.intake import submissions
+from labsupport.instructor.site import recordings
+from labsupport.submissions import pack
 from labsupport.workspace import inventory
 
 NAME = "12-seed-1"

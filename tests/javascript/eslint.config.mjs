@@ -4,7 +4,7 @@ import globals from "globals";
 
 // Each script defines these names for the others in its bundle. A Python file writes its names into the bundle.
 const SHARED = {
-  "grading/review/templates/drafts.js": ["drafts"],
+  "instructor/grading/review/templates/drafts.js": ["drafts"],
   "view/player/controls.js": ["Controls", "onKeys"],
   "view/player/elements.js": ["breakable", "button", "element", "fill", "pane", "reveal", "scroller"],
   "view/run/full_window.js": ["FullWindow"],
@@ -23,12 +23,12 @@ const SHARED = {
 };
 const CONTROLS = ["view/player/elements.js", "view/player/controls.js"];
 const BUNDLES = [
-  ["grading/review/templates/drafts.js", "grading/review/templates/review.js"],
-  [...CONTROLS, "publish/site/twins.js"],
+  ["instructor/grading/review/templates/drafts.js", "instructor/grading/review/templates/review.js"],
+  [...CONTROLS, "instructor/site/twins.js"],
   [...CONTROLS, "view/spacetime/diagram.js", "view/spacetime/player.js"],
   [...CONTROLS, "view/spacetime/diagram.js", ...Object.keys(SHARED).filter((file) => file.startsWith("view/run/"))],
 ];
-const MODULES = ["publish/site/lite/*.js", "view/panels/live.js"];
+const MODULES = ["instructor/site/lite/*.js", "view/panels/live.js"];
 const UNUSED = { ignoreRestSiblings: true }; // In `({ id, ...rest }) => rest`, the name is there to omit a property.
 
 // A script can rely only on the files that are in all of its bundles.

@@ -20,7 +20,7 @@ import playwright
 from labsupport.environment import downloads, uv_settings
 from labsupport.environment.installing import StatusLine
 from labsupport.files import write_atomically
-from labsupport.publish import npm
+from labsupport.instructor import npm
 
 WANTED = ("eslint", "@eslint/js", "globals")
 LOCK = Path(__file__).with_suffix(".txt")

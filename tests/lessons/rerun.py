@@ -17,7 +17,7 @@ from pathlib import Path
 import nbformat
 import psutil
 
-from labsupport.publish.site.recordings import SOLUTIONS_HAVE_PASSED
+from labsupport.instructor.site.recordings import SOLUTIONS_HAVE_PASSED
 from tests import given
 from tests.kernels import Kernel, lab_variables, started_kernel
 from tests.lessons.kernel import CELL_S

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 
-from labsupport.publish import conversion, resuming
+from labsupport.documents import conversion, resuming
 from tests import given
 from tests.lessons.kernel import ROOT, opened
 from tests.lessons.shown import CLAIMS, complaints, contradictions, verdicts

@@ -9,10 +9,10 @@ from unittest import mock
 
 import nbformat
 
+from labsupport.instructor.site import scenes
+from labsupport.instructor.site.reader import Reader
 from labsupport.lessons import catalogue
 from labsupport.node.messages import KNOWN
-from labsupport.publish.site import scenes
-from labsupport.publish.site.reader import Reader
 from labsupport.view import open_views
 
 # The cells that each live cell builds on.

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
+from labsupport.instructor.edition import outlines
 from labsupport.lessons import catalogue
-from labsupport.publish import outlines
 from tests.lessons.kernel import ROOT
 
 # Lesson 18 runs on the supplied Raft or on the learner's own, so it uses the interface that lesson 17 specifies.

@@ -7,9 +7,9 @@ import pytest
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
 from labsupport.notebook.progress import standing
-from labsupport.publish import edition
 from labsupport.workspace.history import LESSON
 from tests import given
 from tests.judging import is_right

@@ -8,11 +8,11 @@ import pytest
 
 from labsupport.checks import answer_files
 from labsupport.checks.run import production_cases
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, hints, report
 from labsupport.notebook.attempt import Attempt
-from labsupport.publish import edition
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known

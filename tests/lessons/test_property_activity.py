@@ -3,9 +3,9 @@
 import pytest
 
 from labsupport import LearnerError, Outcome, Property, check_activity
+from labsupport.documents.conversion import without_solution
 from labsupport.lessons.l10_raft.activity.rafts import RIGHT_TRIALS, WRONG_TRIALS
 from labsupport.notebook import progress
-from labsupport.publish.conversion import without_solution
 from tests.lessons import raft_properties
 from tests.lessons.copied import cell
 from tests.lessons.raft_properties import rejecting, running

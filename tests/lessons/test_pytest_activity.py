@@ -3,10 +3,10 @@
 import pytest
 
 from labsupport import LearnerError, Outcome, RabbitMQ, check_activity
+from labsupport.documents.conversion import REGION
 from labsupport.lessons.l14_order_system.activity import judge
 from labsupport.lessons.l14_order_system.activity.journal import Kind
 from labsupport.lessons.l14_order_system.activity.records import Ending, Result
-from labsupport.publish.conversion import REGION
 from tests.lessons.copied import cell
 
 SOLVED = cell("14", "packer-test").partition("\n")[2]

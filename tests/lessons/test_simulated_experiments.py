@@ -5,9 +5,9 @@ import random
 
 import pytest
 
+from labsupport.instructor.site import twins
+from labsupport.instructor.site.scenes import SETTINGS
 from labsupport.lessons.l07_key_value.quorums import write_then_read
-from labsupport.publish.site import twins
-from labsupport.publish.site.scenes import SETTINGS
 from tests.lessons.simulated_experiments import experiment, extremes
 
 

@@ -6,8 +6,8 @@ import re
 import nbformat
 import pytest
 
+from labsupport.documents import conversion
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, text_of, verdicts
 

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from labsupport.publish import glossary
+from labsupport.instructor.edition import glossary
 from tests.lessons.test_sittings import LESSONS, sittings
 from tests.test_tidy import ROOT, key_terms, singular
 

@@ -14,7 +14,7 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.run import run_check
 from labsupport.checks.trial import all_cases
 from labsupport.copying.packing import CannotCopy
-from labsupport.grading.execution import unsimulated
+from labsupport.instructor.grading.execution import unsimulated
 from labsupport.lessons import catalogue
 from labsupport.node.messages import KNOWN
 from labsupport.node.unseeded import is_unseeded

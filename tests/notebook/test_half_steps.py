@@ -6,10 +6,10 @@ import pytest
 from bs4 import BeautifulSoup
 
 from labsupport.checks.run import case_requirements
-from labsupport.grading.assembly import notebooks
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, hints, record
+from labsupport.submissions import notebooks
 from labsupport.view.cards import HAPPENED, as_sentence
 from tests.checks.own_exercises import once_known
 from tests.judging import TESTS

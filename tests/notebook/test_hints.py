@@ -8,13 +8,13 @@ import pytest
 
 from labsupport import cli
 from labsupport.checks.run import case_requirements
+from labsupport.documents import conversion
 from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, record
 from labsupport.notebook.attempt import Attempt
 from labsupport.notebook.hints import WHAT_CHANGED
-from labsupport.publish import conversion
 from labsupport.view.cards import prose
 
 DETECTOR = catalogue.find("01.1")

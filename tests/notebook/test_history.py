@@ -14,11 +14,11 @@ from bs4 import BeautifulSoup
 from labsupport.checks.answer import Answer
 from labsupport.checks.run import case_requirements
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly import notebooks
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import answer_digest, cells, record
 from labsupport.notebook.slips.code import Code
+from labsupport.submissions import notebooks
 from labsupport.view.cards import VERDICT_MIME
 from tests import climbing
 

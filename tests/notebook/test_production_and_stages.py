@@ -8,9 +8,9 @@ from labsupport.checks.exercise import Exercise
 from labsupport.checks.run import production_case, run_check, situation
 from labsupport.checks.stage import Stage
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly.notebooks import HEADLINE
 from labsupport.lessons import catalogue
 from labsupport.notebook import cells, record
+from labsupport.submissions.notebooks import HEADLINE
 from labsupport.view.cards import PRODUCTION, VERDICT_MIME
 
 

@@ -7,10 +7,10 @@ import re
 
 import pytest
 
+from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.notebook import slips
 from labsupport.notebook.slips.code import Code
-from labsupport.publish import conversion
 from tests.judging import TESTS, exercises_of
 from tests.lessons.edited_solution import full_source
 from tests.releases.stored import all_notebooks

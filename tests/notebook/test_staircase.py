@@ -10,14 +10,14 @@ import pytest
 from IPython.core.inputtransformer2 import TransformerManager
 
 from labsupport.checks.staircase import WEIGHTS, StagePlan, Staircase
-from labsupport.grading import records
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
+from labsupport.documents import conversion, starters
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells
 from labsupport.notebook.hints import WHAT_CHANGED
-from labsupport.publish import conversion, starters
+from labsupport.submissions import records
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from tests import climbing
 from tests.notebook.test_production_and_stages import EXERCISE as SIZE
 from tests.notebook.test_slips import preamble

@@ -5,10 +5,10 @@ import sys
 import pytest
 
 from labsupport import cli, locations
+from labsupport.documents import starters
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.notebook.slips.vocabulary import Vocabulary
-from labsupport.publish import starters
 from labsupport.workspace import inventory
 from tests.kernels import lab_variables, started_kernel
 from tests.workspace.clones import write

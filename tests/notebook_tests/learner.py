@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from labsupport.publish import edition
+from labsupport.documents import edition_files
 from tests.given import ROOT
 from tests.lessons.edited_solution import full_source
 from tests.manual import PROGRAM, commands
@@ -36,7 +36,7 @@ def run(course: Path, *arguments: str, **variables: str) -> subprocess.Completed
 
 def workflow_step(course: Path) -> tuple[list[str], dict[str, str]]:
     """Return the command with which an edition's workflow checks the answers, and its variables."""
-    workflow = yaml.safe_load((course / edition.WORKFLOW).read_text("utf-8"))
+    workflow = yaml.safe_load((course / edition_files.WORKFLOW).read_text("utf-8"))
     [job] = workflow["jobs"].values()
     [step] = [step for step in job["steps"] if "run" in step and "if" not in step]
     return shlex.split(step["run"]), workflow["env"] | step["env"]

@@ -8,8 +8,9 @@ import shutil
 
 import pytest
 
+from labsupport.documents import edition_files
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
 from tests import given
 from tests.lessons.edited_solution import full_source
 from tests.manual import DOCS, code_lines
@@ -34,7 +35,7 @@ def clone(tmp_path):
 
 @pytest.fixture
 def learners_edition(tmp_path):
-    edition.write(tmp_path / "course", edition.chosen_lessons("04"))
+    edition.write(tmp_path / "course", catalogue.chosen_lessons("04"))
     return tmp_path / "course"
 
 
@@ -71,7 +72,7 @@ def test_the_command_also_works_in_the_folder_in_which_jupyterlab_opens_its_term
 
 
 def test_a_folder_from_before_these_tests_asks_for_an_update_instead_of_testing_the_examples(clone):
-    for name in edition.LESSON_TESTS:
+    for name in edition_files.LESSON_TESTS:
         (clone / "lessons" / name).unlink()
     done = run(clone, *PYTEST, "--collect-only", "lessons")
     assert done.returncode == 2 and "labsupport update" in done.stderr, done.stdout + done.stderr
@@ -109,7 +110,7 @@ def test_pytest_without_a_path_finds_only_the_exercises_in_the_edition(learners_
 
 
 def test_the_editions_workflow_tests_the_released_lessons_and_requires_the_assigned_ones(learners_edition):
-    path = learners_edition / edition.WORKFLOW
+    path = learners_edition / edition_files.WORKFLOW
 
     def push():
         command, variables = workflow_step(learners_edition)
@@ -121,7 +122,7 @@ def test_the_editions_workflow_tests_the_released_lessons_and_requires_the_assig
     assert "examples" not in done.stdout
 
     path.write_text(path.read_text("utf-8").replace('LAB_REQUIRED: ""', 'LAB_REQUIRED: "0"'), "utf-8")
-    edition.write(learners_edition, edition.chosen_lessons("05"))  # A later release keeps the instructor's setting.
+    edition.write(learners_edition, catalogue.chosen_lessons("05"))  # A later release keeps the instructor's setting.
     edit(learners_edition / "lessons/04_nats.ipynb", **{"x-04-1": "def subscriber(:"})
     done = push()
     tested = {exercise: outcome for exercise, outcome in outcomes(done.stdout).items() if outcome != "SKIPPED"}

@@ -10,7 +10,7 @@ import pytest
 
 from labsupport.checks.exercise import Exercise, Lesson
 from labsupport.checks.run import DEFAULT_SEED
-from labsupport.grading import grade
+from labsupport.instructor.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
 from labsupport.services.commands import prefetch

@@ -2,7 +2,8 @@
 
 import shutil
 
-from labsupport.publish import edition
+from labsupport.instructor.edition import edition
+from labsupport.lessons import catalogue
 from tests.given import ROOT
 from tests.manual import commands
 from tests.notebook_tests.learner import run
@@ -24,7 +25,7 @@ def test_a_copy_beside_the_solutions_passes_outside_the_course(tmp_path):
 
 def test_the_guides_command_fails_wrong_answers_in_a_workshop(tmp_path):
     course = tmp_path / "workshop"
-    edition.write(course, edition.chosen_lessons("tour"))
+    edition.write(course, catalogue.chosen_lessons("tour"))
     edit(course / "lessons/tour/1_why_distributed_systems.ipynb", **{"x-T-1": MISSES_THE_BOUNDARY})
     edit(course / "lessons/tour/5_leader_election.ipynb", **{"x-T-5": LEADS_FOREVER})
     (course / FILE).write_text((course / FILE).read_text() + RESERVE_PORTS)

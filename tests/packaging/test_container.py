@@ -17,9 +17,10 @@ import pytest
 import yaml
 
 from labsupport import cli, locations
+from labsupport.documents import edition_files
 from labsupport.environment import ROOT, container, lab, terminal
-from labsupport.grading import review_advice
-from labsupport.publish import edition, shelf
+from labsupport.instructor.edition import edition, shelf
+from labsupport.instructor.grading import review_advice
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
 from labsupport.workspace import trust
@@ -47,7 +48,7 @@ def test_the_image_can_be_built_from_the_learners_edition():
     assert copied
     for path in [*copied, "Dockerfile", ".devcontainer/devcontainer.json"]:
         assert (ROOT / path).exists()
-        assert path.partition("/")[0] in edition.FOR_LEARNERS and not shelf.NOT_GIVEN_OUT.search(path)
+        assert path.partition("/")[0] in edition_files.FOR_LEARNERS and not shelf.NOT_GIVEN_OUT.search(path)
 
 
 def test_the_image_names_the_debian_packages_of_the_pins():

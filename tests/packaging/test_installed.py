@@ -29,10 +29,10 @@ from packaging.version import Version
 from uv import find_uv_bin
 
 from labsupport import locations
+from labsupport.documents import conversion
 from labsupport.environment import pip_settings, requirements
-from labsupport.grading.sandbox import sandbox
+from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
 from labsupport.services.network import ports
 from tests import given
 from tests.environment.test_lab import ask

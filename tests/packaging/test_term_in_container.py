@@ -15,8 +15,8 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from labsupport.environment import container
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
 from labsupport.workspace.commands import DOCKER_UPDATE_ZIP
 from tests import given
 from tests.browsing import PAUSE_ENDLESS_ANIMATIONS

@@ -9,9 +9,9 @@ import sys
 import pytest
 
 from labsupport.errors import LearnerError, SetupError
+from labsupport.instructor.edition import edition
 from labsupport.problems import faulty_programs, paper
 from labsupport.problems.faulty_programs import FAMILIES, FOLDER
-from labsupport.publish import edition
 from labsupport.view.cards import prose
 from tests import judging
 from tests.problems.programs import PROBLEMS, PROGRAMS, lessons_of

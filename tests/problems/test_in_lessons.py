@@ -6,10 +6,10 @@ import json
 import pytest
 
 from labsupport import practice
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
+from labsupport.documents.versions import cell_digest, source_of
 from labsupport.lessons import catalogue
-from labsupport.publish.versions import cell_digest, source_of
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from labsupport.workspace.merge import merge
 from tests import given
 

@@ -7,8 +7,8 @@ import pytest
 
 import labsupport
 from labsupport import authoring, locations
-from labsupport.publish.api_reference.contents import FOR_AUTHORS
-from labsupport.publish.api_reference.entries import describe
+from labsupport.instructor.api_reference.contents import FOR_AUTHORS
+from labsupport.instructor.api_reference.entries import describe
 from tests.manual import CODE_BLOCK, DOCS
 
 GUIDE = (DOCS / "writing-an-exercise.md").read_text("utf-8")

@@ -5,8 +5,8 @@ import json
 import nbformat
 import pytest
 
+from labsupport.documents import conventions, conversion
 from labsupport.errors import LabError
-from labsupport.publish import conventions, conversion
 
 KINDS = ("code", "markdown", "raw")
 SOLUTION = "### BEGIN SOLUTION\nSecret\n### END SOLUTION"

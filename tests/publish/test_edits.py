@@ -8,13 +8,14 @@ import shutil
 
 import pytest
 
+from labsupport.documents import conversion
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly import notebooks
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.policy.file import PolicyFile
+from labsupport.instructor.edition import edition, edits, release, structure, term
+from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue, omissions
 from labsupport.notebook.slips import vocabulary
-from labsupport.publish import conversion, edition, edits, release, structure, term
+from labsupport.submissions import notebooks
+from labsupport.submissions.assemble import Pristine
 from tests.publish.editing import append, change, delete, duplicate, text_cell
 from tests.workspace.clones import commit, git
 from tests.workspace.conftest import git_identity  # noqa: F401

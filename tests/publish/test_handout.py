@@ -12,11 +12,12 @@ import nbformat
 import pytest
 
 from labsupport import cli
-from labsupport.grading.assembly.notebooks import Cell
-from labsupport.grading.assembly.written import written_answers
+from labsupport.documents import conversion
+from labsupport.instructor.edition import edition, handout, release, selection, structure, term
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
-from labsupport.publish import conversion, edition, handout, release, selection, structure, term
+from labsupport.submissions.notebooks import Cell
+from labsupport.submissions.written import written_answers
 from tests import given
 from tests.publish.editing import cells_of
 from tests.publish.test_navigation import IDS, generated_weeks, term_file

@@ -11,9 +11,10 @@ import zipfile
 
 import pytest
 
+from labsupport.documents import conversion, edition_files, shipped
 from labsupport.errors import LearnerError
-from labsupport.publish import conversion, edition, inclusion, release, selection, shipped
-from labsupport.publish.shelf import Shelf
+from labsupport.instructor.edition import inclusion, release, selection
+from labsupport.instructor.edition.shelf import Shelf
 from tests.publish.editing import append, change, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
 from tests.publish.test_selection import MARKED, notebook, write
@@ -33,7 +34,9 @@ def hand_out(course, capsys, monkeypatch):  # noqa: F811
         arguments = argparse.Namespace(for_learners=course / "edition", lessons=[lessons], include=include, **options)
         assert release.main(arguments) == 0
         printed = capsys.readouterr().out
-        names = {name for name in edition.read_manifest(course / "edition") if name.startswith(("lessons/", "docs/"))}
+        names = {
+            name for name in edition_files.read_manifest(course / "edition") if name.startswith(("lessons/", "docs/"))
+        }
         names -= shipped.listed()
         lines = re.findall(r"^included your (.*)/(.*?)$", printed, re.MULTILINE)
         assert sorted(f"{folder}/{file}" for folder, files in lines for file in files.split(", ")) == sorted(names)
@@ -121,12 +124,12 @@ def test_a_path_that_cannot_be_included_is_refused(course, hand_out, word, messa
 
 def as_written_by_1_9(folder, included):
     """Turn an edition into one of 1.9.0, which remembered only the `included` files, and none of the others."""
-    manifest = edition.read_manifest(folder)
+    manifest = edition_files.read_manifest(folder)
     del manifest[inclusion.FILE]
     (folder / inclusion.FILE).unlink()
     record = json.dumps(dict.fromkeys(included, "51f3a0c2d9e7b864")).encode()
-    manifest[inclusion.FILE_OF_1_9] = edition.digest_in_manifest(inclusion.FILE_OF_1_9, record)
-    write(folder, {inclusion.FILE_OF_1_9: record, edition.MANIFEST: json.dumps(manifest).encode()})
+    manifest[inclusion.FILE_OF_1_9] = edition_files.digest_in_manifest(inclusion.FILE_OF_1_9, record)
+    write(folder, {inclusion.FILE_OF_1_9: record, edition_files.MANIFEST: json.dumps(manifest).encode()})
 
 
 def test_an_edition_of_1_9_keeps_its_unchanged_files_as_if_they_were_named(course, hand_out):  # noqa: F811
@@ -160,11 +163,11 @@ def top_folder(archive):
 
 def test_a_zip_file_unpacks_to_another_folder_than_one_with_other_content(course, hand_out):  # noqa: F811
     write(course, {"README.md": b"# Course\n"})
-    workflow = course / "edition" / edition.WORKFLOW
+    workflow = course / "edition" / edition_files.WORKFLOW
     edits = [
         lambda: change(course / SOLVED, "smallest", source="Corrected"),
         lambda: change(course / SOLVED, "smallest", source="Corrected again"),
-        lambda: workflow.write_bytes(edition.REQUIRED_LINE.sub(b'  LAB_REQUIRED: "00"', workflow.read_bytes())),
+        lambda: workflow.write_bytes(edition_files.REQUIRED_LINE.sub(b'  LAB_REQUIRED: "00"', workflow.read_bytes())),
     ]
     for _ in range(2):
         hand_out()
@@ -194,7 +197,9 @@ def test_the_pictures_that_a_question_links_to_go_out_and_no_other(tmp_path):
     links = '![](our%20cluster.png) ![](<our ring.png>) <img src="our shop.png">\n' + solution("![](our%20key.png)")
     save(tmp_path / "ours/solutions" / NAME, [text(links), solution("n = 3"), "assert n == 3"])
     release_questions(tmp_path, lessons="tour")
-    assert [name for name in edition.read_manifest(tmp_path / "edition") if re.search("/our |lab_checks", name)] == []
+    assert [
+        name for name in edition_files.read_manifest(tmp_path / "edition") if re.search("/our |lab_checks", name)
+    ] == []
     release_questions(tmp_path)
     given = {path.stem for path in tmp_path.glob("edition/lessons/our *")}
     assert given == {"our cluster", "our ring", "our shop"}
@@ -210,7 +215,7 @@ def test_a_question_gets_a_marked_file_or_one_that_it_writes_only_if_that_is_nam
     write(tmp_path / "ours", {selection.LIST: b"lessons/log.txt"})
     release_questions(tmp_path, "--include", "lessons/week1/how.txt")
     assert "links to lessons/no such.png, which learners lack" in release_questions(tmp_path)
-    names = edition.read_manifest(tmp_path / "edition").keys()
+    names = edition_files.read_manifest(tmp_path / "edition").keys()
     assert {"lessons/log.txt", "lessons/week1/how.txt"} < names and "lessons/week1/data.csv" not in names
 
 

@@ -4,8 +4,8 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 from playwright.sync_api import expect
 
-from labsupport.publish.lectures import deck
-from labsupport.publish.lectures.scripts import Scripts
+from labsupport.instructor.lectures import deck
+from labsupport.instructor.lectures.scripts import Scripts
 from tests import given
 from tests.publish.site.conftest import WAIT_MS, chromium  # noqa: F401
 from tests.publish.test_lectures import PART_I, lecture_of, solved

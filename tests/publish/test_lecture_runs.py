@@ -7,8 +7,8 @@ import json
 import nbformat
 import pytest
 
+from labsupport.instructor.lectures import blocks, polls
 from labsupport.lessons import catalogue
-from labsupport.publish.lectures import blocks, polls
 from tests.lessons.kernel import opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, contradictions
 from tests.publish.test_lectures import PART_I, cell, lecture_of, solved

@@ -10,11 +10,11 @@ import nbformat
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
+from labsupport.documents import conversion
+from labsupport.instructor.lectures import blocks, polls, slides
+from labsupport.instructor.lectures.command import LAST_OF_PART_I
+from labsupport.instructor.site import redaction
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
-from labsupport.publish.lectures import blocks, polls, slides
-from labsupport.publish.lectures.command import LAST_OF_PART_I
-from labsupport.publish.site import redaction
 
 PART_I = [lesson.number for lesson in catalogue.lessons() if lesson.number <= LAST_OF_PART_I]
 VERDICT = re.compile(r"wrong on purpose|\b(is wrong|faulty|buggy|flawed|naive|incorrect)\b", re.IGNORECASE)

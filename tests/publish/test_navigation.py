@@ -12,11 +12,12 @@ import pytest
 import tomlkit
 
 from labsupport import locations
+from labsupport.documents import conversion, directions
 from labsupport.environment.lab import FIRST_LESSON
 from labsupport.errors import LearnerError
+from labsupport.instructor.edition import edition, navigation, selection, structure, term
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.notebook import progress, record
-from labsupport.publish import conversion, edition, navigation, selection, structure, term
 from labsupport.workspace import contents
 from tests.publish import links
 from tests.workspace.clones import write
@@ -63,7 +64,7 @@ def built(request, tmp_path_factory):
     rng = random.Random(request.param)
     if request.param.startswith("lessons"):
         work = sorted(rng.sample(sorted(IDS), rng.randint(1, 8)))
-        files = files_of(edition.chosen_lessons(",".join(work)))
+        files = files_of(catalogue.chosen_lessons(",".join(work)))
     else:
         path = READY_TERMS.get(request.param) or term_file(tmp_path_factory.mktemp("term"), generated_weeks(rng))
         tables = tomlkit.parse(path.read_text("utf-8")).unwrap()["assignments"].values()
@@ -207,7 +208,7 @@ def test_rerouting_removes_our_previews_and_keeps_what_an_instructor_added():
     added = "The next lesson is in room 4. Bring a laptop."
     lessons = [*catalogue.lessons()[1:], catalogue.TOUR[-1]]
     endings = [sources(edition.ROOT / edition.file_of(one))["next"] for one in lessons]
-    assert [one for one in navigation.PREVIEWS if one not in "".join(endings)] == []
+    assert [one for one in directions.PREVIEWS if one not in "".join(endings)] == []
     for lesson, ending in zip(lessons, endings, strict=True):
         text = rerouted(lesson, "next", f"{ending} {added}")
         assert added in text
@@ -249,7 +250,7 @@ def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_pa
         return re.findall(r"\(lessons/(\d\d)_", (course / "README.md").read_text("utf-8"))
 
     edition.write(course, *term.read(term_file(tmp_path, [["07"], ["02.1"]])))
-    edition.write(course, edition.chosen_lessons("01"))
+    edition.write(course, catalogue.chosen_lessons("01"))
     assert listed() == ["00", "07", "02", "01"]
     assert "(01_why" in sources(course / "lessons/02_grpc.ipynb")["next"]
 

@@ -12,9 +12,10 @@ import random
 import pytest
 
 from labsupport import cli
+from labsupport.documents import edition_files, shipped
+from labsupport.instructor.edition import package, questions, selection
 from labsupport.lessons import catalogue, route
 from labsupport.notebook import progress
-from labsupport.publish import edition, package, questions, selection, shipped
 from labsupport.view.course_map import CourseMap
 from labsupport.view.tour_map import TourMap
 from tests.publish.editing import append, change, delete, text_cell
@@ -48,7 +49,7 @@ def command(course, monkeypatch, capsys):  # noqa: F811
 def received(folder):
     """Return the instructor's notebooks and files in an edition, including the copies that the tests get."""
     names = set()
-    for name in edition.read_manifest(folder).keys() - shipped.listed():
+    for name in edition_files.read_manifest(folder).keys() - shipped.listed():
         if name.endswith("/questions.json"):
             copies = json.loads((folder / name).read_bytes())["shared"]["files"]
             names.update(base64.b64decode(data).decode() for data in copies.values())

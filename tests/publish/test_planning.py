@@ -8,9 +8,9 @@ import shutil
 import pytest
 
 from labsupport.environment import ROOT
-from labsupport.grading.policy.file import PolicyFile
+from labsupport.instructor.edition import outlines, planning, release
+from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue
-from labsupport.publish import outlines, planning, release
 
 PAGE = (ROOT / planning.PAGE).read_text("utf-8")
 TOUR_HOURS = 0.5

@@ -17,7 +17,8 @@ import nbformat
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
-from labsupport.publish import selection, shipped
+from labsupport.documents import shipped
+from labsupport.instructor.edition import selection
 from tests import given
 from tests.packaging.test_installed import RUN_NOTEBOOK, install, uv
 from tests.publish.editing import append, change, text_cell
@@ -46,8 +47,8 @@ QUIZ = (
 WITHOUT_RENDERING = """
 import shutil
 cli.environment.add("site")
-from labsupport.publish.site import lite, recordings
-from labsupport.publish.site.book import builder
+from labsupport.instructor.site import lite, recordings
+from labsupport.instructor.site.book import builder
 cli.programs.bring = lambda packages: None
 recordings.is_recorded = lambda *_: True
 recordings._run = lambda *_: {}
@@ -183,7 +184,7 @@ def test_the_list_of_the_courses_files_is_complete():
     names = {name for name in given.files() if name.partition("/")[0] in shipped.FOLDERS}
     names -= shipped.listed() | selection.Selection(given.ROOT).files.keys()
     advice = (
-        "a contributor runs `python3 -m labsupport.publish.shipped`, and a fork names its files in for-learners.txt"
+        "a contributor runs `python3 -m labsupport.documents.shipped`, and a fork names its files in for-learners.txt"
     )
     assert names == set(), advice
 

@@ -14,9 +14,10 @@ import zipfile
 
 import pytest
 
+from labsupport.documents import conversion, edition_files
 from labsupport.errors import LabBug, LearnerError, SetupError
+from labsupport.instructor.edition import edition, inclusion, release
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion, edition, inclusion, release
 from tests import given
 
 
@@ -184,14 +185,15 @@ def test_duplicate_or_malformed_cell_ids_are_rejected(ids):
 
 def test_the_learners_bundle_has_the_lessons_and_the_package_but_no_solutions(tmp_path):
     names = bundle(tmp_path / "course")
-    assert {name.split("/")[0] for name in names} == set(edition.FOR_LEARNERS)
+    assert {name.split("/")[0] for name in names} == set(edition_files.FOR_LEARNERS)
     assert [name for name in names if name.startswith("solutions") or "_answers" in name or "__pycache__" in name] == []
     assert (tmp_path / "course/lessons/00_start_here.ipynb").read_bytes() == given.path(
         "lessons/00_start_here.ipynb"
     ).read_bytes()
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         assert archive.namelist() == [
-            f"course/{name}" for name in (*names, inclusion.FILE, ".gitignore", edition.WORKFLOW, edition.MANIFEST)
+            f"course/{name}"
+            for name in (*names, inclusion.FILE, ".gitignore", edition_files.WORKFLOW, edition_files.MANIFEST)
         ]
 
 
@@ -213,7 +215,7 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
 
 def test_a_passage_that_an_adapted_clone_marks_as_not_for_learners_is_left_out():
     page = b"Welcome\n<!-- not for learners -->\nThe exam's seed is 7.\n<!-- for all -->\nBegin here\n"
-    assert edition.for_learners("README.md", page) == b"Welcome\nBegin here\n"
+    assert edition_files.for_learners("README.md", page) == b"Welcome\nBegin here\n"
 
 
 def test_answers_in_the_instructors_lessons_reach_neither_the_edition_nor_the_grader(tmp_path):
@@ -222,9 +224,10 @@ def test_answers_in_the_instructors_lessons_reach_neither_the_edition_nor_the_gr
     (course / "lessons/Untitled.ipynb").touch()
     program = """
 import sys
-from labsupport.grading.assembly.assemble import Pristine
+from labsupport.submissions.assemble import Pristine
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
+from labsupport.instructor.edition import edition
+from labsupport.documents import edition_files
 assert list(Pristine.of(catalogue.lesson("00")).references) == ["00.1", "00.2"]
 sys.stdout.buffer.write(edition.given_out()["lessons/00_start_here.ipynb"])
 """

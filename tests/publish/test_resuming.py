@@ -8,7 +8,7 @@ import random
 import pytest
 
 from labsupport import statements
-from labsupport.publish import conversion, resuming
+from labsupport.documents import conversion, resuming
 from labsupport.workspace.folder import opened
 from tests.lessons import resumed
 from tests.lessons.test_sittings import undefined_names

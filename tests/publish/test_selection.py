@@ -8,9 +8,10 @@ import random
 
 import pytest
 
+from labsupport.documents import edition_files, links, pages, shipped
 from labsupport.errors import LearnerError
+from labsupport.instructor.edition import edition, missing, selection
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, missing, pages, references, selection, shipped
 from tests import given
 from tests.publish.editing import append, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
@@ -34,7 +35,7 @@ def notebook(*cells):
 
 def added(root, **options):
     """Return the instructor's files that go out."""
-    return selection.Selection(root, **options).final().keys() - shipped.listed() - set(selection.TOP_FILES)
+    return selection.Selection(root, **options).final().keys() - shipped.listed() - set(edition_files.TOP_FILES)
 
 
 def report(root):
@@ -49,9 +50,9 @@ def whole_course(tmp_path_factory):
 
 def test_an_untouched_course_has_all_of_its_files_and_nothing_to_report(whole_course):
     files = selection.Selection(whole_course).final()
-    assert files.keys() == {*shipped.listed(), *selection.TOP_FILES}
+    assert files.keys() == {*shipped.listed(), *edition_files.TOP_FILES}
     assert report(whole_course) == []
-    pages_as_given = {name: edition.for_learners(name, data) for name, data in files.items()}
+    pages_as_given = {name: edition_files.for_learners(name, data) for name, data in files.items()}
     assert list(missing.warnings(selection.shelf_of(whole_course), pages_as_given)) == []
 
 
@@ -187,7 +188,7 @@ def test_a_forks_module_goes_out_if_the_package_imports_it(course):  # noqa: F81
     ],
 )
 def test_a_link_names_exactly_its_target(text, names):
-    assert references.linked(text) == names
+    assert links.linked(text) == names
 
 
 def test_the_report_names_what_learners_may_miss_and_sums_up_the_rest(course):  # noqa: F811

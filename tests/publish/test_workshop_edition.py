@@ -1,8 +1,8 @@
 """A workshop's edition has only the tour and what that needs, and a term can begin with the tour."""
 
 from labsupport import services
+from labsupport.instructor.edition import edition, term
 from labsupport.lessons import catalogue
-from labsupport.publish import edition, term
 from tests.notebook_tests.learner import TOUR_TASKS, outcomes, run
 from tests.publish import links
 from tests.selection import first_tier
@@ -10,7 +10,7 @@ from tests.workspace.editions import edit, sources
 
 
 def test_a_workshop_has_no_lesson_or_dead_link_and_can_grow_into_a_course(tmp_path):
-    files = edition.write(tmp_path / "course", edition.chosen_lessons("tour"))
+    files = edition.write(tmp_path / "course", catalogue.chosen_lessons("tour"))
     assert {name for name in files if name.endswith(".ipynb")} == set(map(edition.file_of, catalogue.UNGRADED))
     assert {name.split("/")[2] for name in files if name.startswith("lessons/examples/")} == {"shop", "README.md"}
     assert files["lessons/examples/README.md"].startswith(b"# The shop")
@@ -22,7 +22,7 @@ def test_a_workshop_has_no_lesson_or_dead_link_and_can_grow_into_a_course(tmp_pa
     assert sorted(done.stdout.split()) == ["NATS", "RabbitMQ", "Redis"], done.stderr
     first = learner / edition.file_of(catalogue.TOUR[0])
     edit(first, **{"x-T-1": "mine = 1"})
-    assert links.dead(edition.write(tmp_path / "course", edition.chosen_lessons("04"))) == []
+    assert links.dead(edition.write(tmp_path / "course", catalogue.chosen_lessons("04"))) == []
     done = run(learner, "-m", "labsupport", "update", str(tmp_path / "course.zip"))
     assert done.returncode == 0, done.stdout + done.stderr
     assert sources(first)["x-T-1"] == "mine = 1" and (learner / "lessons/00_start_here.ipynb").exists()

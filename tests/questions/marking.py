@@ -5,14 +5,14 @@ from unittest import mock
 
 from labsupport.checks.exercise import Lesson
 from labsupport.checks.run import run_check
-from labsupport.grading.assembly import notebooks
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.publish import conversion
-from labsupport.publish.solution_runs import SolutionRuns
+from labsupport.documents import conversion
+from labsupport.instructor.edition.solution_runs import SolutionRuns
 from labsupport.questions import reading
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.script import Work
 from labsupport.questions.sharing import SharedRuns, Submitted
+from labsupport.submissions import notebooks
+from labsupport.submissions.assemble import Pristine
 from tests.questions.authoring import NAME, code, save
 
 

@@ -8,14 +8,15 @@ import pytest
 
 from labsupport.checks.exercise import Lesson
 from labsupport.checks.run import run_check
+from labsupport.documents import conversion
 from labsupport.errors import LearnerError
-from labsupport.grading.assembly import notebooks
-from labsupport.grading.assembly.assemble import Pristine
+from labsupport.instructor.edition import questions
 from labsupport.observe.child import process
-from labsupport.publish import conversion, questions
 from labsupport.questions import question, reading, trying
 from labsupport.questions.hidden import GradedAnswer
 from labsupport.questions.script import Work
+from labsupport.submissions import notebooks
+from labsupport.submissions.assemble import Pristine
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, save, solution
 
 WRONG = "def majority(n): return (n + 1) // 2"

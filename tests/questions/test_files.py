@@ -5,8 +5,8 @@ import base64
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish import questions
-from labsupport.publish.question_files import Names
+from labsupport.instructor.edition import questions
+from labsupport.instructor.edition.question_files import Names
 from labsupport.questions import beside, question
 from labsupport.questions.patterns import Patterns
 from tests.questions.authoring import NAME, hidden, save, solution, text

@@ -185,8 +185,8 @@ def test_the_time_limit_of_grade_applies_to_each_test(tmp_path):
 
 OVERLOADED_AT_FIRST = """
 import pathlib, sys
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.execution import orders, pace, worker
+from labsupport.submissions.attempts import Part
+from labsupport.instructor.grading.execution import orders, pace, worker
 from labsupport.lessons import catalogue
 
 catalogue.add_instructors_folder(pathlib.Path(sys.argv[1]))

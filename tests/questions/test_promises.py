@@ -6,9 +6,10 @@ import math
 import pytest
 from testbook import testbook
 
+from labsupport.documents import conversion
 from labsupport.errors import LearnerError
+from labsupport.instructor.edition import questions
 from labsupport.observe.child import process
-from labsupport.publish import conversion, questions
 from labsupport.questions import trying
 from labsupport.questions.script import Work
 from tests.questions.authoring import MAJORITY, MAJORITY_TESTS, NAME, code, hidden, labsupport, save, solution

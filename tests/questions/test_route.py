@@ -7,8 +7,8 @@ import zipfile
 import nbformat
 import pytest
 
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
 from tests.grading.review.serving import request, served
 from tests.notebook_tests.learner import run
 from tests.publish import links

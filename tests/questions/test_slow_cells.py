@@ -9,7 +9,7 @@ import pytest
 from labsupport.checks.run import run_check
 from labsupport.environment import ROOT
 from labsupport.errors import LearnerError
-from labsupport.publish import questions
+from labsupport.instructor.edition import questions
 from labsupport.questions import trying
 from labsupport.questions.question import released
 from labsupport.questions.script import Work

@@ -4,7 +4,7 @@ from unittest import mock
 
 import pytest
 
-from labsupport.grading.execution.causes import reason_for_review
+from labsupport.instructor.grading.execution.causes import reason_for_review
 from tests.questions.authoring import NAME, answered, code, grade, hidden, labsupport, save, solution
 from tests.questions.marking import Quiz
 

@@ -8,11 +8,12 @@ from __future__ import annotations
 import collections
 import json
 
-from labsupport.grading.assembly import similarity
-from labsupport.grading.assembly.notebooks import read
-from labsupport.publish import conversion
+from labsupport.documents import conversion
+from labsupport.instructor.grading.assembly import similarity
 from labsupport.slicing import Position, Program
 from labsupport.statements import used
+from labsupport.submissions import checksums
+from labsupport.submissions.notebooks import read
 from tests.releases.stored import all_notebooks
 
 
@@ -27,7 +28,7 @@ def released_runs() -> dict[str, list[int]]:
                 exercise = cell.id.removeprefix("x-").replace("-", ".")
                 helpers = [source for _, source in program.slice(used(cell.source), Position(index + 1))]
                 stub = conversion.without_solution(cell.source, cell.id)
-                found[exercise].update(*map(similarity.runs, [*helpers, stub, cell.source]))
+                found[exercise].update(*map(checksums.runs, [*helpers, stub, cell.source]))
     return {exercise: sorted(runs) for exercise, runs in found.items()}
 
 

@@ -7,8 +7,8 @@ import shutil
 
 import pytest
 
-from labsupport.grading import grade
-from labsupport.grading.results import Mark
+from labsupport.instructor.grading import grade
+from labsupport.instructor.grading.results import Mark
 from tests.lessons.kernel import ROOT, opened
 from tests.lessons.shown import complaints
 from tests.releases.stored import label_of

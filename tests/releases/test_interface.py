@@ -10,8 +10,8 @@ import pathlib
 import re
 
 from labsupport import formats
-from labsupport.publish.api_reference.contents import FOR_AUTHORS
-from labsupport.publish.api_reference.entries import describe
+from labsupport.instructor.api_reference.contents import FOR_AUTHORS
+from labsupport.instructor.api_reference.entries import describe
 from tests.releases.test_documented_names import missing_names
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from labsupport.environment import ROOT
-from labsupport.grading.assembly import notebooks
-from labsupport.grading.assembly.assemble import Assembled
-from labsupport.grading.assembly.later_requirements import apply_exemption, with_exemption
 from labsupport.node.verdict import Outcome, Verdict
+from labsupport.submissions import notebooks
+from labsupport.submissions.assemble import Assembled
+from labsupport.submissions.later_requirements import apply_exemption, with_exemption
 from tests.releases.stored import files_of
 
 EXCUSED = Assembled("03.3", excused="first_failure_sticks")

@@ -12,11 +12,11 @@ import shutil
 import nbformat
 import pytest
 
-from labsupport.grading.assembly import similarity
-from labsupport.grading.assembly.assemble import Pristine
-from labsupport.grading.assembly.notebooks import read
+from labsupport.documents import versions
+from labsupport.instructor.grading.assembly import similarity
 from labsupport.lessons import catalogue
-from labsupport.publish import versions
+from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.notebooks import read
 from labsupport.workspace import merge
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts

@@ -10,7 +10,7 @@ import nbformat
 import pytest
 
 from labsupport import statements
-from labsupport.publish import conversion
+from labsupport.documents import conversion
 from labsupport.workspace import corrections, folder, merge
 from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401

@@ -7,7 +7,7 @@ import shutil
 import nbformat
 
 from labsupport import locations
-from labsupport.publish import versions
+from labsupport.documents import versions
 from labsupport.workspace import folder
 from tests.releases.stored import files_of
 

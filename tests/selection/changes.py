@@ -36,7 +36,7 @@ OF_A_LESSON = re.compile(
 )
 USED_BY_CHECKS = re.compile(
     r"labsupport/(checkers|checks|cluster|copying|lessons|node|observe|processes|services|sim|workloads)/"
-    r"|labsupport/grading/sandbox/"
+    r"|labsupport/instructor/grading/sandbox/"
     r"|lessons/idl/|tests/(judging\.py|checks/(test_answers\.py|default_answers\.txt))"
 )
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.
@@ -45,6 +45,13 @@ MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
 # The tests of these files lie outside tests/PACKAGE, and no import leads to them.
 TESTED_IN = {
     "labsupport/browser/": "publish/site",
+    "labsupport/documents/": "publish",
+    "labsupport/instructor/api_reference/": "test_public_api.py",
+    "labsupport/instructor/edition/": "publish",
+    "labsupport/instructor/grading/": "grading",
+    "labsupport/instructor/lectures/": "publish",
+    "labsupport/instructor/site/": "publish",
+    "labsupport/submissions/": "grading",
     "labsupport/environment/jupyter/": "notebook/test_error_advice.py",
     "labsupport/kernel/tracebacks.py": "notebook/test_outages.py",
     "labsupport/notebook/reworded_options.py": "releases/test_updated_lessons.py",

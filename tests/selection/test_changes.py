@@ -24,7 +24,7 @@ ANSWER = "wrong_answers/07.4/merges_by_sum.py"
         ("labsupport/lessons/l03_thrift/lesson.py", False, False),
         ("labsupport/lessons/tour/checks/once.py", False, False),
         ("labsupport/sim/world.py", True, False),
-        ("labsupport/grading/term/ledger.py", False, False),
+        ("labsupport/instructor/grading/term/ledger.py", False, False),
         ("notes.txt", False, False),
     ],
 )
@@ -47,9 +47,9 @@ def test_a_module_that_stored_answers_import_selects_them():
 @pytest.mark.parametrize(
     ("name", "test", "is_affected"),
     [
-        ("labsupport/grading/term/ledger.py", "grading/test_term.py", True),
-        ("labsupport/grading/term/ledger.py", "services/test_redis.py", False),
-        ("labsupport/publish/release.py", "grading/test_formats.py", True),
+        ("labsupport/instructor/grading/term/ledger.py", "grading/test_term.py", True),
+        ("labsupport/instructor/grading/term/ledger.py", "services/test_redis.py", False),
+        ("labsupport/instructor/edition/release.py", "grading/test_formats.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "lessons/test_raft.py", True),
         ("labsupport/lessons/l10_raft/lesson.py", "services/test_redis.py", False),
         ("labsupport/observe/crash_points.py", "workbench/test_crashes.py", True),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labsupport.errors import ServiceError
-from labsupport.grading.execution.server_pool import Servers
+from labsupport.instructor.grading.execution.server_pool import Servers
 from labsupport.services import Cassandra, Gearman, Redis, start_all
 from labsupport.services.network import ports
 from tests.kernels import lab_variables, started_kernel
@@ -61,6 +61,6 @@ def test_a_cell_reports_an_ignored_variable_but_a_check_does_not(tmp_path):
         assert "ignores LAB_REDIS_URL" in printed("Redis.shared().start(external=False).stop()")
         assert "needs to control" in printed("start_all(Redis(partitions=True))[0].stop()")
         assert "needs 3 nodes, and the variable lists 1" in printed("Redis(nodes=3).start().stop()")
-        printed("from labsupport.grading.execution.server_pool import Servers")
+        printed("from labsupport.instructor.grading.execution.server_pool import Servers")
         assert printed("with Servers() as servers, servers.lend(Redis): pass") == ""
         assert printed("del os.environ['LAB_REDIS_URL']\nRedis().start(external=False).stop()") == ""

@@ -13,8 +13,8 @@ from bs4 import BeautifulSoup
 from IPython.core.formatters import DisplayFormatter
 
 from labsupport import Node, replay
-from labsupport.grading.reports import pages
-from labsupport.grading.review import views
+from labsupport.instructor.grading.reports import pages
+from labsupport.instructor.grading.review import views
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook.slips.code import Slip

@@ -11,12 +11,12 @@ import pytest
 from labsupport import Crash, Node, Outcome, Verdict
 from labsupport.checks.run import situation
 from labsupport.checks.trial import Trial
-from labsupport.grading import records
-from labsupport.grading.execution.orders import Judgment
+from labsupport.instructor.grading.execution.orders import Judgment
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause
 from labsupport.sim.evidence import Deadline, Last
 from labsupport.sim.stepping import Repeatable
+from labsupport.submissions import records
 from labsupport.view.run import recorder
 from labsupport.view.run.recording import Recording
 from tests.view.openings import Opening, classify

@@ -12,9 +12,9 @@ import zipfile
 
 import pytest
 
+from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
-from labsupport.publish import conversion
 from tests import given
 from tests.consent import consenting
 from tests.publish.editing import cells_of, change, delete, text_cell

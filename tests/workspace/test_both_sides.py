@@ -8,9 +8,10 @@ import random
 
 import pytest
 
+from labsupport.documents import conflicts, conversion
+from labsupport.documents.versions import cell_digest, source_of
 from labsupport.errors import LearnerError
-from labsupport.publish import conflicts, conversion, release
-from labsupport.publish.versions import cell_digest, source_of
+from labsupport.instructor.edition import release
 from labsupport.workspace import commands, merge, order, three_way
 from labsupport.workspace.folder import opened
 from tests.workspace.clones import commit, git, update, with_solutions, write

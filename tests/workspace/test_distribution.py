@@ -14,8 +14,10 @@ import pytest
 import yaml
 
 from labsupport import cli, locations
+from labsupport.documents import versions
 from labsupport.errors import LearnerError
-from labsupport.publish import edition, release, versions
+from labsupport.instructor.edition import edition, release
+from labsupport.lessons import catalogue
 from labsupport.workspace import carry_over, commands, merge
 from labsupport.workspace.folder import opened
 from tests import given
@@ -54,7 +56,7 @@ def test_lessons_that_are_released_later_arrive_in_a_clone_and_in_a_new_zip_file
     edit(learner / LESSON, **{"x-00-1": ANSWER})
     write(learner, {"raft.py": b"mine", "docs/notes.md": b"mine"})
 
-    edition.write(course, edition.chosen_lessons("2-3,17"))
+    edition.write(course, catalogue.chosen_lessons("2-3,17"))
     commit(course, {})
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         archive.extractall(tmp_path / "unpacked")
@@ -68,7 +70,7 @@ def test_lessons_that_are_released_later_arrive_in_a_clone_and_in_a_new_zip_file
         assert (copy / "syllabus.md").exists()
 
     with pytest.raises(LearnerError, match="has been edited"):
-        edition.write(learner, edition.chosen_lessons(None))
+        edition.write(learner, catalogue.chosen_lessons(None))
     assert sources(learner / LESSON)["x-00-1"] == ANSWER
 
 

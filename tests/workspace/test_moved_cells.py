@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from labsupport.publish.versions import cell_digest, source_of
+from labsupport.documents.versions import cell_digest, source_of
 from labsupport.workspace import merge
 
 

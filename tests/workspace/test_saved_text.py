@@ -15,7 +15,7 @@ from jupyter_server.services.contents.filemanager import AsyncFileContentsManage
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from labsupport.cli.saved_text_routes import Keeper
-from labsupport.grading.intake import submissions
+from labsupport.instructor.grading.intake import submissions
 from labsupport.workspace import saved_text
 
 NAME = "lessons/tour/1_first.ipynb"

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
 from labsupport.workspace.folder import opened
 from tests import given
 from tests.workspace.clones import commit, git, update, with_solutions
@@ -42,7 +42,7 @@ def test_a_folder_without_the_tour_gains_it_and_then_keeps_its_answers(tmp_path,
 
 def test_the_tour_gains_its_links_when_the_lessons_arrive_and_keeps_its_answers(tmp_path):
     course = tmp_path / "course"
-    edition.write(course, edition.chosen_lessons("00"))
+    edition.write(course, catalogue.chosen_lessons("00"))
     unpacked = shutil.copytree(course, tmp_path / "unpacked")
     git(course, "init")
     commit(course, {})

@@ -10,8 +10,8 @@ import re
 
 import pytest
 
+from labsupport.documents import versions
 from labsupport.errors import LearnerError
-from labsupport.publish import versions
 from labsupport.workspace import carry_over, clone, merge
 from labsupport.workspace.folder import Folder, opened
 from labsupport.workspace.repository import Repository

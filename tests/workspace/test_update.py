@@ -13,8 +13,8 @@ import nbformat
 import pytest
 
 from labsupport import locations
+from labsupport.documents import conversion, versions
 from labsupport.errors import LearnerError, SetupError
-from labsupport.publish import conversion, versions
 from labsupport.workspace import carry_over, commands, corrections, definitions, merge
 from labsupport.workspace.folder import opened
 from tests.given import path as unedited

@@ -3,7 +3,7 @@
 import re
 
 from labsupport.environment import ROOT
-from labsupport.publish import edition
+from labsupport.instructor.edition import edition
 
 
 def test_the_workflows_use_only_githubs_own_actions_in_versions_for_node_24():

@@ -14,8 +14,9 @@ import zipfile
 import pytest
 
 from labsupport import cli, environment, locations
-from labsupport.publish import edition, versions
-from labsupport.publish.conversion import UNEDITED
+from labsupport.documents import edition_files, versions
+from labsupport.documents.conversion import UNEDITED
+from labsupport.instructor.edition import edition
 from labsupport.workspace import carry_over, commands, corrections, download
 from tests.workspace.clones import commit, git, write
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, notebook, snapshot, sources
@@ -120,8 +121,8 @@ def test_a_refusal_gives_its_reason_and_changes_nothing(home, release, tmp_path,
     files = members(release(NEW))
 
     def listing(name):
-        manifest = json.loads(files[edition.MANIFEST]) | {name: versions.digest(b"text")}
-        return zipped(files | {"content": b"text", edition.MANIFEST: json.dumps(manifest)})
+        manifest = json.loads(files[edition_files.MANIFEST]) | {name: versions.digest(b"text")}
+        return zipped(files | {"content": b"text", edition_files.MANIFEST: json.dumps(manifest)})
 
     refused = [
         (b"", "cannot be unpacked"),
@@ -131,7 +132,7 @@ def test_a_refusal_gives_its_reason_and_changes_nothing(home, release, tmp_path,
         (zipped({"00_start_here.ipynb": files[LESSON]}), "`pack`"),
         (zipped(files | {IDL: b"edited"}), f"changed or damaged '{IDL}'"),
         (zipped({name: data for name, data in files.items() if name != IDL}), f"lacks '{IDL}'"),
-        (zipped(files | {edition.MANIFEST: b"[1]"}), "list of files"),
+        (zipped(files | {edition_files.MANIFEST: b"[1]"}), "list of files"),
         (zipped({f"{copy}/{name}": data for copy in "ab" for name, data in files.items()}), "several copies"),
         (zipped(files | {"..\\beside": b""}), "outside"),
         *((listing(name), "outside") for name in ("../beside", str(tmp_path / "beside"), ".venv/a", ".git/config")),
@@ -148,7 +149,7 @@ def test_a_refusal_gives_its_reason_and_changes_nothing(home, release, tmp_path,
     assert update(home) == 2 and "you have worked in that folder" in capsys.readouterr().err
     assert update() == 2 and "update PATH/TO/course.zip" in capsys.readouterr().err
     assert snapshot(tmp_path) == before
-    (home / edition.MANIFEST).unlink()
+    (home / edition_files.MANIFEST).unlink()
     assert update(tmp_path / "course.zip") == 2 and "update --from" in capsys.readouterr().err
 
 
@@ -166,15 +167,18 @@ def test_files_that_cannot_be_merged_are_kept_and_named(home, release, tmp_path,
     kept = {IDL: b"mine", "docs/gone.md": b"mine", OTHER_LESSON: b"{", "lessons/02_more.ipynb": notebook(own="mine")}
     write(home, kept | {"labsupport/check.py": b"print()"})
     course = tmp_path / "course"
-    workflow = (course / edition.WORKFLOW).read_bytes().replace(b'LAB_REQUIRED: ""', b'LAB_REQUIRED: "02"')
-    write(course, {edition.WORKFLOW: workflow, "syllabus.md": b"Week 2"})
+    workflow = (course / edition_files.WORKFLOW).read_bytes().replace(b'LAB_REQUIRED: ""', b'LAB_REQUIRED: "02"')
+    write(course, {edition_files.WORKFLOW: workflow, "syllabus.md": b"Week 2"})
     release(NEW)
     assert update(course) == 1
     printed = "".join(capsys.readouterr())
     assert all(name in printed for name in ("greeter.new-", "02_more.new-", OTHER_LESSON, "check.py", "syllabus.md"))
     assert {name: (home / name).read_bytes() for name in kept} == kept
     assert [path.read_bytes() for path in home.glob("backups/*/labsupport/*")] == [b"print()"]
-    assert [(home / name).read_bytes() for name in ("labsupport/check.py", edition.WORKFLOW)] == [b"new", workflow]
+    assert [(home / name).read_bytes() for name in ("labsupport/check.py", edition_files.WORKFLOW)] == [
+        b"new",
+        workflow,
+    ]
 
 
 def interrupted(path, step):
@@ -199,7 +203,7 @@ def test_no_rename_leaves_the_folder_without_a_package(home, release, monkeypatc
 
     def replace_and_look(*paths):
         replace(*paths)
-        assert (home / edition.MANIFEST).is_file()
+        assert (home / edition_files.MANIFEST).is_file()
 
     monkeypatch.setattr(os, "replace", replace_and_look)
     assert update(path) == 0

@@ -11,9 +11,9 @@ import re
 from collections.abc import Iterable
 
 from labsupport.checks.exercise import Exercise, Lesson
+from labsupport.documents import conversion, starters
 from labsupport.lessons import catalogue
 from labsupport.notebook.slips.code import Code, name_of
-from labsupport.publish import conversion, starters
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from labsupport.environment import ROOT
-from labsupport.grading.review import desk, server, views
+from labsupport.instructor.grading.review import desk, server, views
 from labsupport.processes.owned import OwnedProcess
 from tests.grading import downloads
 

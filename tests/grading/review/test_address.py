@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from labsupport import cli, locations
-from labsupport.grading.review import command
-from labsupport.grading.review.server import Server
+from labsupport.instructor.grading.review import command
+from labsupport.instructor.grading.review.server import Server
 from tests.grading.downloads import FIRST, PARTLY
 from tests.grading.review.serving import Review, request
 

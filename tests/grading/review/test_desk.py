@@ -8,10 +8,10 @@ import openpyxl
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.execution.orders import Judgment
-from labsupport.grading.intake.changes_table import ChangesTable
-from labsupport.grading.policy.rules import Policy
-from labsupport.grading.review import forms, items
+from labsupport.instructor.grading.execution.orders import Judgment
+from labsupport.instructor.grading.intake.changes_table import ChangesTable
+from labsupport.instructor.grading.policy.rules import Policy
+from labsupport.instructor.grading.review import forms, items
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, SECOND, UNJUDGED, notebook
 from tests.grading.review.serving import Review, fields

@@ -11,7 +11,7 @@ import urllib.parse
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading.review import items
+from labsupport.instructor.grading.review import items
 from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNJUDGED, notebook
 from tests.grading.review.serving import Review, fields

@@ -3,10 +3,10 @@
 import html
 import re
 
-from labsupport.grading.assembly.attempts import Part
-from labsupport.grading.reports import highlighting
-from labsupport.grading.review import listings
+from labsupport.instructor.grading.reports import highlighting
+from labsupport.instructor.grading.review import listings
 from labsupport.lessons import catalogue
+from labsupport.submissions.attempts import Part
 
 
 def lines(markup):

@@ -11,9 +11,9 @@ from markupsafe import Markup
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_raw_cell
 from PIL import Image
 
-from labsupport.grading.assembly import notebooks, written, written_cells
-from labsupport.grading.reports import prose
-from labsupport.publish.conversion import TEXT_STUB, WRITTEN_ANSWER
+from labsupport.documents.conversion import TEXT_STUB, WRITTEN_ANSWER
+from labsupport.instructor.grading.reports import prose
+from labsupport.submissions import notebooks, written, written_cells
 
 QUESTION = {"id": "why", "metadata": {"tags": [WRITTEN_ANSWER]}}
 TAGS = set("div p h3 ul ol li em strong s code pre span br hr blockquote i img details summary".split())  # noqa: SIM905

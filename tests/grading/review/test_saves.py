@@ -8,9 +8,9 @@ import re
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.grading import record_paths
-from labsupport.grading.intake.changes_table import ChangesTable
-from labsupport.grading.review import forms, groups, items
+from labsupport.instructor.grading import record_paths
+from labsupport.instructor.grading.intake.changes_table import ChangesTable
+from labsupport.instructor.grading.review import forms, groups, items
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNJUDGED, notebook
 from tests.grading.resubmitting import FULL, THIN, Version
 from tests.grading.review.serving import Review, fields

@@ -11,8 +11,8 @@ import threading
 
 import nbformat
 
+from labsupport.instructor.site.lite import course_wheel, runtime
 from labsupport.lessons import catalogue
-from labsupport.publish.site.lite import course_wheel, runtime
 from tests import given
 from tests.judging import TESTS
 

@@ -10,15 +10,15 @@ import nbformat
 import pytest
 from bs4 import BeautifulSoup
 
+from labsupport.documents import conversion
 from labsupport.environment import ROOT
+from labsupport.instructor.api_reference import pages as api_reference
+from labsupport.instructor.site import recordings, redaction
+from labsupport.instructor.site.book import broken_rafts, download, landing, lesson_page, manual, wording
+from labsupport.instructor.site.book.scripts import SharedScripts
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft
 from labsupport.processes import garbage
-from labsupport.publish import conversion
-from labsupport.publish.api_reference import pages as api_reference
-from labsupport.publish.site import recordings, redaction
-from labsupport.publish.site.book import broken_rafts, download, landing, lesson_page, manual, wording
-from labsupport.publish.site.book.scripts import SharedScripts
 from tests import given
 from tests.publish.site import links
 

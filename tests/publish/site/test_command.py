@@ -8,8 +8,8 @@ import yaml
 from labsupport import cli, environment
 from labsupport.environment import ROOT, programs
 from labsupport.errors import LearnerError, SetupError
-from labsupport.publish import edition
-from labsupport.publish.site import command, destination, recordings
+from labsupport.instructor.site import command, destination, recordings
+from labsupport.lessons import catalogue
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_a_bad_list_of_lessons_is_rejected(rejection, tmp_path, lessons, message
 
 
 def test_lessons_are_built_once_each_and_in_course_order():
-    assert [lesson.number for lesson in edition.chosen_lessons("10, 0,10")] == ["00", "10"]
+    assert [lesson.number for lesson in catalogue.chosen_lessons("10, 0,10")] == ["00", "10"]
 
 
 def test_a_folder_with_other_files_is_rejected_and_kept(rejection, tmp_path):

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.publish.site import destination
+from labsupport.instructor.site import destination
 from tests.publish.site.test_command import read_files, write_files
 
 NAMES = [f"{folder}{name}" for folder in ("", "docs/", "lab/files/") for name in ("index.html", "a b.pdf", ".hidden")]

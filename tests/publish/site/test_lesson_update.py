@@ -7,8 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from labsupport.browser import lesson_update
-from labsupport.publish import conversion
-from labsupport.publish.site import lite
+from labsupport.documents import conversion
+from labsupport.instructor.site import lite
 from tests import given
 from tests.publish.site.lite_notebook import POLL_INTERVAL_MS, LiteNotebook
 from tests.releases.stored import files_of

@@ -12,11 +12,11 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
+from labsupport.documents import conversion
 from labsupport.environment import ROOT
+from labsupport.instructor.site import redaction
+from labsupport.instructor.site.lite import wording
 from labsupport.lessons import catalogue
-from labsupport.publish import conversion
-from labsupport.publish.site import redaction
-from labsupport.publish.site.lite import wording
 from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in

@@ -6,7 +6,7 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from labsupport.publish.site.lite import KERNELSPEC
+from labsupport.instructor.site.lite import KERNELSPEC
 from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in
 from tests.publish.site.test_lite import START_TIMEOUT_MS, solution
 

@@ -17,8 +17,8 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 
 from labsupport import locations
 from labsupport.errors import LabError
+from labsupport.instructor.site import recordings, redaction, scene_cells
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, redaction, scene_cells
 from tests.waiting import until
 
 SOLUTION_LINE = "return sum(number * number for number in numbers) if 1 < 2 else None"
@@ -200,7 +200,7 @@ def test_ctrl_c_stops_a_recording_and_its_kernel(course, tmp_path):
     program = f"""
 import pathlib, signal
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings
+from labsupport.instructor.site import recordings
 signal.signal(signal.SIGINT, signal.default_int_handler)
 catalogue.solved_notebook = lambda lesson: pathlib.Path({str(course.notebook)!r})
 try:
@@ -242,7 +242,7 @@ def test_the_site_has_neither_a_solutions_output_nor_a_mark_scheme_nor_hidden_te
 def test_a_live_experiment_is_recorded_with_a_kill_and_a_restart(course):
     live = (
         "import time, labsupport\n"
-        "labsupport.publish.site.twins.ACT_S = 0\n"
+        "labsupport.instructor.site.twins.ACT_S = 0\n"
         "labsupport.Panel([labsupport.spawn(time.sleep, 600)]).play()"
     )
     course.write({"live": live, "next": "pass"})
@@ -272,7 +272,7 @@ def experiment_with(scene):
     """Return the cells of a lesson whose challenge needs a button, and whose recording runs the expression `scene`."""
     setup = (
         "import ipywidgets, labsupport\n"
-        "from labsupport.publish.site import reader, scenes\n"
+        "from labsupport.instructor.site import reader, scenes\n"
         "reader.TIMEOUT_S = 0\n"
         f"scenes.SCENES['07'] = scenes.SCENES['tour/1'] = lambda reader: ({scene}, reader.show('The end.'))"
     )
@@ -290,11 +290,11 @@ def test_a_recording_that_meets_its_challenge_is_cached(course, capsys, monkeypa
 @pytest.mark.parametrize(
     ("name", "reruns"),
     [
-        ("labsupport/publish/site/scenes.py", True),
+        ("labsupport/instructor/site/scenes.py", True),
         ("labsupport/view/panels/system.css", True),
         ("lessons/idl/cards.proto", True),
         ("labsupport/view/__pycache__/looks.pyc", False),
-        ("labsupport/publish/site/book/static/book.css", False),
+        ("labsupport/instructor/site/book/static/book.css", False),
         ("lessons/CONCEPTS.md", False),
     ],
 )
@@ -364,7 +364,7 @@ def test_sliders_whose_function_raises_show_the_frames_before_the_error(course, 
 
 
 def test_a_panels_scene_that_times_out_is_listed_and_not_cached(course, capsys, monkeypatch):
-    setup = "import labsupport\nlabsupport.publish.site.twins.SCENE_TIMEOUT_S = 0"
+    setup = "import labsupport\nlabsupport.instructor.site.twins.SCENE_TIMEOUT_S = 0"
     panel = "labsupport.Panel(labsupport.World(labsupport.Node))"
     monkeypatch.setitem(scene_cells.WRITTEN_FOR, "00", (["panel"], scene_cells.digest([new_code_cell(panel)])))
     course.write({"setup": setup, "panel": panel, "added": f"{panel}  # This one has no scene."})

@@ -3,8 +3,8 @@
 import nbformat
 import pytest
 
+from labsupport.instructor.site import recordings, scene_cells, scenes, twins
 from labsupport.lessons import catalogue
-from labsupport.publish.site import recordings, scene_cells, scenes, twins
 from tests.lessons import test_live_servers
 from tests.lessons.kernel import scratch  # noqa: F401
 

@@ -8,10 +8,10 @@ from nbformat.v4 import new_notebook
 
 from labsupport import locations
 from labsupport.browser.cell_filter import CellFilter, Handling
+from labsupport.instructor.site import redaction
+from labsupport.instructor.site.book import lesson_page
+from labsupport.instructor.site.book.scripts import SharedScripts
 from labsupport.lessons import catalogue
-from labsupport.publish.site import redaction
-from labsupport.publish.site.book import lesson_page
-from labsupport.publish.site.book.scripts import SharedScripts
 from labsupport.view.run.recording import unpack
 from tests.publish.site.test_recordings import EXERCISE, Course
 

@@ -10,12 +10,12 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 
 from labsupport.checks.run import run_check
-from labsupport.grading.assembly.similarity import Group
-from labsupport.grading.intake.instructor import Adjustment
-from labsupport.grading.policy.rules import Assignment, Rules
-from labsupport.grading.reports import pages
-from labsupport.grading.reports.stamps import Stamps
-from labsupport.grading.results import Learner, Mark, Paper, Results
+from labsupport.instructor.grading.assembly.similarity import Group
+from labsupport.instructor.grading.intake.instructor import Adjustment
+from labsupport.instructor.grading.policy.rules import Assignment, Rules
+from labsupport.instructor.grading.reports import pages
+from labsupport.instructor.grading.reports.stamps import Stamps
+from labsupport.instructor.grading.results import Learner, Mark, Paper, Results
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, run

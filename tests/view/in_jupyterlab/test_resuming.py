@@ -5,7 +5,7 @@ import json
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
-from labsupport.publish import conversion
+from labsupport.documents import conversion
 from tests.view.in_jupyterlab.conftest import RACE, WAIT_MS, names
 from tests.view.walk import PANEL, POLL_INTERVAL_MS
 

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from labsupport.publish.site.scenes import SETTINGS, server_with
+from labsupport.instructor.site.scenes import SETTINGS, server_with
 from tests.lessons.simulated_experiments import CLICKS, NEEDS
 from tests.view.in_jupyterlab.playing import play_fixture  # noqa: F401
 

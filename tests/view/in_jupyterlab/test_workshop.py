@@ -7,8 +7,8 @@ import subprocess
 
 import nbformat
 
+from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from labsupport.publish import edition
 from tests.manual import DOCS, commands
 from tests.notebook_tests.learner import TOUR_TASKS, outcomes, workflow_step
 from tests.releases.stored import tour_of

@@ -1,0 +1,112 @@
+"""Write the files that go to an LMS, delete those that are out of date, and say what remains to be done."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import functools
+from collections.abc import Collection, Sequence
+from pathlib import Path
+
+from labsupport.checks.exercise import Lesson
+from labsupport.instructor.grading.intake.instructor import NO_CHANGE
+from labsupport.instructor.grading.intake.lms_names import System
+from labsupport.instructor.grading.reports import canvas, feedback, moodle, tables
+from labsupport.instructor.grading.reports.stamps import Stamps
+from labsupport.instructor.grading.reports.upload import Import, some
+from labsupport.instructor.grading.results import Export, Learner, Paper, Results
+
+DELETED = "{file} was deleted, because it is out of date. If you had not imported it, export its marks again."
+REPLACED = (
+    "The previous {file} had marks of learners whom this gradebook does not list. If you had not "
+    "imported it, export them again with their own gradebook: {names}."
+)
+
+
+def write(
+    results: Results,
+    folder: Path,
+    imports: Sequence[Import],
+    unchosen: Collection[tuple[str, str]],
+    names: Sequence[str],
+    stamps: Stamps,
+) -> Results:
+    """Write the files for the LMS. Return `results` with the list of those files.
+
+    Args:
+        unchosen: The learner and the assignment of each mark whose row was left out. Its feedback waits with it.
+        names: The names of all assignments that have ever been exported.
+    """
+    listed = []
+    reminders = []
+    for table in imports:
+        path = folder / table.file
+        stored = tables.read_csv(path)
+        if rows := table.written:
+            if dropped := [row.person for row in table.rows_in(stored) if not row.is_listed]:
+                reminders.append(REPLACED.format(file=table.file, names=some(dropped)))
+            tables.write_csv(path, table.render(rows))
+            listed.append(Export(table.file, table.advice(len(rows)), is_new=True))
+        elif table.is_pending(stored):
+            listed.append(Export(table.file, "An earlier export wrote it. Import it only if you have not done so yet."))
+        elif path.exists() and not table.is_given:
+            reminders.append(DELETED.format(file=table.file))
+    for lesson in results.lessons:
+        own = _by_recipient(results, lesson, unchosen)
+        if own.learners:
+            path = folder / _archive_name(lesson.name)
+            stamps.refresh(path, own.learners, functools.partial(feedback.write, own, lesson, path))
+            is_new = any(row.is_written and row.assignment == lesson.name for row in results.differences)
+            listed.append(Export(path.name, _feedback_advice(results, own, lesson), is_new))
+    earlier = {file for name in names for file in names_for(name)}
+    for name in {canvas.TOTALS, *earlier} - {export.name for export in listed}:
+        (folder / name).unlink(missing_ok=True)
+    return dataclasses.replace(results, exports=tuple(listed), reminders=(*results.reminders, *reminders))
+
+
+def names_for(assignment: str) -> list[str]:
+    """Return the name of every file that an export of this assignment can replace or delete."""
+    return [canvas.file_name(assignment), moodle.file_name(assignment), _archive_name(assignment)]
+
+
+def _archive_name(assignment: str) -> str:
+    return f"feedback_{assignment}.zip"
+
+
+def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
+    files = [file for learner in own.learners for file in learner.papers[0].files]
+    advice = f"Upload it after the marks, as multiple feedback files ({len(own.learners)})."
+    if any(file.system is System.CANVAS for file in files):
+        advice = (
+            f"Upload it with Re-Upload Submissions ({len(own.learners)} in all). Canvas adds a comment for every file "
+            "of every upload, so first delete the files that you have already sent."
+        )
+    papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
+    if without := [learner.name for learner, paper in papers if not any(file.reply for file in paper.files)]:
+        advice += f" It has no file for work that came in another way, so send these pages yourself: {some(without)}."
+    return advice
+
+
+def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[str, str]]) -> Results:
+    """Return one lesson's results with one entry for each feedback file.
+
+    The LMS shows a group's file to all its members, so it leaves out the instructor's changes unless all have the same.
+    """
+    recipients: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
+    for learner, paper in results.papers(lesson):
+        if reply := next((file.reply for file in paper.files if file.reply), ""):
+            recipients[reply].append((learner, paper))
+    learners = []
+    for members in recipients.values():
+        exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
+        if exported:
+            is_common = all(paper.changes == exported[0].changes for _, paper in members)
+            name = "; ".join(learner.name for learner, _ in members)
+            learners.append(Learner(name, "", (exported[0] if is_common else _without_changes(exported[0]),)))
+    return dataclasses.replace(results, learners=tuple(learners))
+
+
+def _without_changes(paper: Paper) -> Paper:
+    marks = tuple(dataclasses.replace(mark, change=NO_CHANGE) for mark in paper.marks)
+    parts = tuple(map(_without_changes, paper.parts))
+    return dataclasses.replace(paper, marks=marks, parts=parts, change=NO_CHANGE, is_settled=True)

@@ -1,0 +1,82 @@
+"""Keep a copy of every class list, because groups and Moodle's participant numbers change from week to week."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from labsupport.errors import LearnerError
+from labsupport.files import write_atomically
+from labsupport.instructor.grading import record_paths
+from labsupport.instructor.grading.intake import roster
+from labsupport.instructor.grading.intake.people import People
+from labsupport.instructor.grading.term.downloads import Download
+
+
+def name_of(path: Path) -> str:
+    """Return the name that a class list has in the record."""
+    return hashlib.sha256(path.read_bytes()).hexdigest()[:12] + path.suffix
+
+
+class ClassLists:
+    """The class lists of a results folder, each named by a hash of its contents.
+
+    Args:
+        path: The current class list, or None.
+        previous: The list to use if that file no longer exists.
+        history: The lists of the earlier runs, in their order of arrival.
+
+    Attributes:
+        name: The name of the current list, or an empty string.
+        is_repeated: Whether an earlier run has had a list with the same contents.
+        everybody: The learners on all these lists. See `People.everybody`.
+    """
+
+    def __init__(self, out: Path, path: Path | None, previous: str, history: Sequence[str]) -> None:
+        self._folder = out / record_paths.CLASS_LISTS
+        self._read = {"": roster.NO_ROSTER}
+        self._contents = b""
+        self.name = previous if path else ""
+        if path and (path.exists() or not previous):
+            self._add(path)
+        self.is_repeated = self.name in history
+        self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))
+        people = People()
+        for name in self.history:
+            self._read[name] = people.link(name, self[name])
+        self.everybody = people.everybody(self.current)
+
+    def _add(self, path: Path) -> None:
+        """Make a file the current list. One that is on record is read from its copy, which is in Unicode."""
+        if os.path.isfile(path) and os.access(path, os.R_OK) and (self._folder / (name := name_of(path))).exists():
+            self.name = name
+            return
+        current = roster.read(path)
+        self.name = name_of(path)
+        self._read[self.name] = current
+        self._contents = path.read_bytes()
+
+    def __getitem__(self, name: str) -> roster.Roster:
+        if name not in self._read:
+            if not (self._folder / name).exists():
+                raise LearnerError(f"{self._folder / name} is missing from the term's record.", do="restore it")
+            self._read[name] = roster.read(self._folder / name)
+        return self._read[name]
+
+    @property
+    def current(self) -> roster.Roster:
+        """The latest class list. It is empty if the term has none."""
+        return self[self.name]
+
+    def groups(self, download: Download) -> set[frozenset[str]]:
+        """Return the learners in each group of the last list that a download was graded with."""
+        last = download.class_lists[-1] if download.class_lists else ""
+        return {frozenset(entry.key for entry in members) for members in self[last].groups}
+
+    def commit(self) -> None:
+        """Store a copy of the current list."""
+        if self._contents and not (self._folder / self.name).exists():
+            self._folder.mkdir(parents=True, exist_ok=True)
+            write_atomically(self._folder / self.name, self._contents)

@@ -1,0 +1,124 @@
+"""Plan one export: the rows that each LMS gets, and the decided marks that are still missing there afterward."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Mapping, Sequence
+
+from labsupport.instructor.grading.intake.lms_names import System
+from labsupport.instructor.grading.intake.roster import Roster
+from labsupport.instructor.grading.reports import canvas, moodle
+from labsupport.instructor.grading.reports.upload import Import, named, some
+from labsupport.instructor.grading.results import Change, Learner, Paper, Results, Status
+from labsupport.instructor.grading.term import deliveries
+from labsupport.instructor.grading.term.class_lists import ClassLists
+from labsupport.instructor.grading.term.deliveries import Consent
+from labsupport.instructor.grading.term.ledger import Ledger, Score
+from labsupport.submissions import records
+from labsupport.submissions.reasons import Kind, Reason
+
+SAME_FILE = (
+    "This gradebook shows the same marks as one that you gave earlier. That is fine if you have just downloaded it. "
+    "Otherwise, download it again."
+)
+WRITTEN_BEFORE = (
+    "An earlier {file} had these marks, but the gradebook lacks them: {names}. If you downloaded it after your last "
+    "import, pass --repeat to write them again."
+)
+UNLISTED = "The gradebook does not list these learners, so their marks for {name} were not exported: {names}."
+
+
+def system_of(results: Results, roster: Roster) -> str:
+    """Return "Canvas" or "Moodle" if the class list or the submissions come from there, and otherwise ""."""
+    systems = {file.system for _, paper in results.all_papers for file in paper.files}
+    if roster.is_canvas or (System.CANVAS in systems and not roster.worksheet):
+        return "Canvas"
+    return "Moodle" if roster.worksheet or System.MOODLE in systems else ""
+
+
+def planned(
+    results: Results,
+    ledger: Ledger,
+    lists: ClassLists,
+    sheets: Mapping[str, moodle.Sheet],
+    comments: moodle.KnownComments,
+    consent: Consent | None,
+) -> tuple[Results, list[Import]]:
+    """Choose the rows, and note them in `ledger`. Return `results` with the comparison, and the files.
+
+    Args:
+        consent: What the instructor has chosen, or None if they have given no class list for this run.
+    """
+    roster = lists.current
+    is_given = consent is not None and bool(roster.is_canvas or roster.worksheet)
+    plans = [moodle.upload(results, sheets, roster if is_given and roster.worksheet else None, comments)]
+    if roster.is_canvas:
+        plans.append(canvas.upload(results, roster, is_given))
+    imports = [table for plan in plans for table in plan.imports]
+    given = [table for table in imports if table.is_given]
+    if consent:
+        deliveries.choose(ledger, given, consent)
+    deliveries.record(ledger, given)
+    reminders = [SAME_FILE] if is_given and roster.is_canvas and lists.is_repeated else []
+    for table in given:
+        if names := [row.person for row in table.rows if row.status is Status.WRITTEN_BEFORE and not row.is_written]:
+            reminders.append(WRITTEN_BEFORE.format(file=table.file, names=some(names)))
+    system = system_of(results, roster)
+    reported = plans if is_given else []
+    refused = {mark for plan in reported for mark in plan.refused}
+    reminders += _missing(results, ledger, given, refused, system) if system else ()
+    results = dataclasses.replace(
+        results,
+        problems=(*results.problems, *(line for plan in reported for line in plan.warnings)),
+        unresolved=(*results.unresolved, *(line for plan in reported for line in plan.unresolved)),
+        system=system,
+        differences=tuple(row for table in given for row in table.rows if row.is_listed),
+        reminders=tuple(reminders),
+    )
+    return results, imports
+
+
+def _final(results: Results) -> list[tuple[Learner, Paper]]:
+    return [(learner, paper) for learner, paper in results.all_papers if paper.is_final]
+
+
+def _missing(
+    results: Results, ledger: Ledger, given: Sequence[Import], refused: set[tuple[str, str]], system: str
+) -> list[str]:
+    """Name the marks that have changed since their last export, and that this one has no row for."""
+    compared = refused | {(row.learner, row.assignment) for table in given for row in table.rows if row.is_listed}
+    names = collections.defaultdict(list)
+    for learner, paper in _final(results):
+        assignment = paper.lesson
+        row = ledger.rows[learner.name][assignment.name]
+        is_exported = row.exported[-1:] == (Score(paper.exported_points, assignment.points),) and not row.is_unchosen
+        if system == "Moodle" and row.comments and row.comments[-1].points is not None:
+            is_exported &= row.comments[-1].words == tuple(paper.comments)
+        # Moodle has no worksheet for an exam.
+        is_wanted = assignment.is_assigned and bool(assignment.exercises or system == "Canvas")
+        if is_wanted and not is_exported and (learner.name, assignment.name) not in compared:
+            names[assignment.name].append(learner.name)
+    covered = {table.assignment for table in given}
+    lines = [UNLISTED.format(name=named(one), names=some(own)) for one, own in names.items() if one in covered]
+    if others := {name: len(own) for name, own in names.items() if name not in covered}:
+        count = sum(others.values())
+        marks = "1 mark has" if count == 1 else f"{count} marks have"
+        source = "gradebook" if system == "Canvas" else "grading worksheet for each assignment"
+        lines.append(Reason(Kind.UNEXPORTED, marks=marks, names=", ".join(others), source=source))
+    return lines
+
+
+def fallen(results: Results, ledger: Ledger) -> tuple[Change, ...]:
+    """Return the marks that are lower than in an earlier grades.csv, and start a new comparison in `ledger`."""
+    found = []
+    for learner, paper in _final(results):
+        name = paper.lesson.name
+        row = ledger.rows[learner.name][name]
+        if paper.exported_points < row.reported:
+            before = f"{row.reported:g}"
+            found.append(
+                Change("", learner.name, name, before, f"{paper.exported_points:g}", "; ".join(row.causes[-1:]))
+            )
+            ledger.rows[learner.name][name] = records.replace(row, reported=paper.exported_points)
+    return tuple(found)
