@@ -14,13 +14,14 @@ from labsupport.files import HIDDEN_PREFIXES, is_visible
 def describe() -> str:
     """Return the version with two hashes, as ``--version`` prints them.
 
-    The *code* hash is the same for a clone, a wheel and a learners' edition of one commit. The *build* hash also covers
-    the lessons, the manual and the package's data files, so it differs between those forms.
+    The *code* hash leaves out the instructor's tools, and is the same for a clone, a wheel and a learners' edition of
+    one commit. The *build* hash also covers those tools, the lessons, the manual and the package's data files, so it
+    differs between those forms.
     """
     # Learners edit a checkout's lessons/. Its solutions/, or an edition's list of versions, identify the same text.
     folders = (locations.PACKAGE, locations.COURSE / "solutions", locations.COURSE / "docs")
-    code = code_files()
-    everything = dict(code)
+    everything = code_files()
+    code = {name: path for name, path in everything.items() if not name.startswith(locations.INSTRUCTORS_TOOLS)}
     for folder in folders:
         for path in folder.rglob("*"):
             name = path.relative_to(folder.parent)

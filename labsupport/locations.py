@@ -16,6 +16,7 @@ PACKAGE = Path(__file__).resolve().parent
 INSTALLED = (PACKAGE / "course_files").is_dir()
 COURSE = PACKAGE / "course_files" if INSTALLED else PACKAGE.parent
 PROGRAM = "labsupport" if INSTALLED else "python3 -m labsupport"  # Each command starts with this.
+INSTRUCTORS_TOOLS = "labsupport/instructor/"  # A learners' edition has no file whose name starts with this.
 
 DEFAULT_FOLDER = "distributed-systems"
 RECORD_FILE = ".lab-course.json"  # Marks a working folder, and lists the versions of the files that it was given.
@@ -30,6 +31,11 @@ IMAGE_VENV_VARIABLE = "LAB_IMAGE_VENV"
 def venv_of(checkout: Path) -> Path:
     """Return the folder of a checkout's Python environment."""
     return Path(os.environ.get(IMAGE_VENV_VARIABLE) or checkout / ".venv")
+
+
+def has_instructors_tools() -> bool:
+    """Return whether this copy has the grader. A clone and its wheel do, and a learners' edition does not."""
+    return (PACKAGE / "instructor" / "__init__.py").is_file()
 
 
 def is_checkout(folder: Path) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 
+from labsupport import locations
 from labsupport.notebook import doctor
 
 ISOLATED = "Namespaces hide your files, processes and network from submitted code."
@@ -11,6 +12,8 @@ ISOLATED = "Namespaces hide your files, processes and network from submitted cod
 
 def main(arguments: argparse.Namespace) -> int:
     """Print the report, and return the exit status. A learner needs no sandbox, so its limits are no failure."""
+    if not locations.has_instructors_tools():
+        return doctor.main(arguments)
     try:
         from labsupport.instructor.grading.sandbox import sandbox, users
 

@@ -14,6 +14,7 @@ ROLES = {
     "Testing your own programs": "up down maelstrom",
     "Contributing": "bench",
 }
+INSTRUCTORS_COMMANDS = (*ROLES["Teaching and grading"].split(), "site", "grade-worker")
 EXIT_STATUSES = {
     "0": "success",
     "1": "something failed, or a mark needs your decision",

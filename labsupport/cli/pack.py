@@ -1,4 +1,4 @@
-"""Give ``labsupport pack`` the learner's progress, which the grader's package cannot import."""
+"""Give ``labsupport pack`` the learner's progress, which `labsupport.submissions` cannot import."""
 
 from __future__ import annotations
 

@@ -121,7 +121,8 @@ def test_only_a_grader_that_awaits_submissions_installs_all_system_programs(name
     assert commands()[name].get_default("needs_programs") == installs_all
 
 
-def test_commands_that_need_solutions_or_tests_are_hidden_without_those_folders(monkeypatch, tmp_path, capsys):
+def test_commands_that_need_the_instructors_tools_or_tests_are_hidden_without_them(monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(cli.locations, "PACKAGE", tmp_path)
     monkeypatch.setattr(cli, "ROOT", tmp_path)
     with pytest.raises(SystemExit):
         cli.main(["--help"])

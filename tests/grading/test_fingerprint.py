@@ -50,3 +50,17 @@ def test_the_version_tells_two_builds_apart_but_ignores_a_learners_work(monkeypa
     assert version_after_writing(course / "labsupport" / "__pycache__" / "check.pyc") == before
     assert version_after_writing(course / "labsupport" / ".ipynb_checkpoints" / "check.py") == before
     assert version_after_writing(course / name) != before
+
+
+@pytest.mark.parametrize(("name", "is_a_check"), [("check.py", True), ("instructor/grading/sandbox/limits.py", False)])
+def test_the_code_hash_leaves_the_instructors_tools_to_the_fingerprint(monkeypatch, tmp_path, name, is_a_check):
+    path = use_course(monkeypatch, tmp_path, installed=False) / "labsupport" / name
+    path.parent.mkdir(parents=True, exist_ok=True)
+
+    def hashes(source):
+        path.write_text(source)
+        code, whole = build.describe().split(", build")
+        return code, whole, fingerprint([])
+
+    changed = [before != after for before, after in zip(hashes("old"), hashes("new"), strict=True)]
+    assert changed == [is_a_check, True, True]

@@ -16,8 +16,8 @@ from labsupport.instructor.edition import release
 from labsupport.instructor.grading.assembly import similarity
 from labsupport.instructor.grading.journal import Journal
 from labsupport.lessons import catalogue
-from labsupport.submissions.checksums import packed, runs
 from labsupport.submissions.assemble import Pristine
+from labsupport.submissions.checksums import packed, runs
 from labsupport.submissions.notebooks import read
 from tests.lessons.edited_solution import full_source
 

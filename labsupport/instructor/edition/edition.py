@@ -49,17 +49,20 @@ def given_out(
     *,
     kept: Collection[str] = (),
     included: Collection[str] = (),
+    with_grader: bool = False,
 ) -> dict[str, bytes]:
     """Return the files of the learners' edition by name. It has no tests or `withheld` notebooks.
 
     Its navigation follows the term `plan`, whose unassigned exercises stay in their notebooks, but do not count.
     It has only the solutions that `plan` hands out. A workshop is not trimmed of the `kept` files.
-    The instructor has named the `included` files for this edition.
+    The instructor has named the `included` files for this edition. Only an autograder is built `with_grader`.
     """
     plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
     chosen = selection.Selection(ROOT, withheld, included)
     files = dict(chosen.files)
+    if not with_grader:
+        files = {name: data for name, data in files.items() if not name.startswith(locations.INSTRUCTORS_TOOLS)}
     kept = {*kept, *(files.keys() - shipped.listed())}
     absent = [one for one in catalogue.lessons() if file_of(one) in withheld or one.number in omitted.lessons]
     omitted = dataclasses.replace(

@@ -64,7 +64,7 @@ def export(arguments: argparse.Namespace) -> int:
             "This copy of the course has no solutions, and the autograder needs them to test itself.",
             do="run `python3 -m labsupport export` in a clone of the course",
         )
-    given = edition.given_out()
+    given = edition.given_out(with_grader=True)
     course = given | {name: (release.ROOT / name).read_bytes() for name in solved}
     files = {f"course/{name}": data for name, data in course.items()}
     for name, here in SCRIPTS.items():
