@@ -1,16 +1,13 @@
 """Record hashes of the unedited course files, so that updating the course can detect a learner's changes.
 
 A version is the digest of a file and, for a notebook, the digest of each cell. `released_versions.json` holds the
-versions of lessons/ in every release, including this one. To add the lessons of another copy of the course, run:
-
-    python3 -m labsupport.documents.versions PATH/TO/COURSE
+versions of lessons/ in every release, including this one. tests/support/records.py writes it.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
-import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -81,9 +78,3 @@ def files_in(folder: Path, part: str) -> dict[str, bytes]:
     """
     names = [path.relative_to(folder) for path in sorted((folder / part).rglob("*")) if path.is_file()]
     return {name.as_posix(): (folder / name).read_bytes() for name in names if is_visible(name)}
-
-
-if __name__ == "__main__":
-    all_versions = released()
-    add(all_versions, files_in(Path(sys.argv[1]), "lessons"))
-    RELEASED_FILE.write_text(dumps(all_versions), "utf-8")

@@ -180,15 +180,6 @@ def test_a_package_has_nothing_private_and_its_adapted_lesson_runs(course, tmp_p
     assert contents(tmp_path / "again" / wheel.name) == contents(wheel)
 
 
-def test_the_list_of_the_courses_files_is_complete():
-    names = {name for name in given.files() if name.partition("/")[0] in shipped.FOLDERS}
-    names -= shipped.listed() | selection.Selection(given.ROOT).files.keys()
-    advice = (
-        "a contributor runs `python3 -m labsupport.documents.shipped`, and a fork names its files in for-learners.txt"
-    )
-    assert names == set(), advice
-
-
 def test_a_package_built_from_an_edition_has_the_editions_files_and_no_later_submission(course, tmp_path):
     course = shutil.copytree(course.parent, tmp_path / "copy") / "course"
     ours = course.with_name("ours")

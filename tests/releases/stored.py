@@ -12,8 +12,7 @@ To add a release:
 3. Add the release to `RELEASES` below, and to the lists in test_solved_notebooks.py, test_updated_answers.py and
    test_updated_lessons.py. Move documented_names.json to its folder, and make it list the release's documented names.
 4. Run ``python -m tests.releases.fingerprints``, so that the similarity search ignores the code that the release gave
-   out. Run ``python -m labsupport.documents.versions PATH`` with the path of the release's copy, so that `update` and
-   the grader recognize its lessons.
+   out.
 5. If a stored format changed, raise its number in labsupport/formats.py, and add a file written in the new format. A
    results folder goes into the archive, and tests/grading/test_formats.py lists it. test_progress_record.py lists
    progress files.

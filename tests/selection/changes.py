@@ -119,6 +119,8 @@ class Changes:
         self.places |= {TESTS / place for folder, place in TESTED_IN.items() if name.startswith(folder)}
         if path.suffix in (".py", ".ipynb"):
             self.places.add(TESTS / "test_tidy.py")  # It runs the linters.
+        if path.parts[0] != "tests":
+            self.places.add(TESTS / "test_records.py")
         if lesson := OF_A_LESSON.match(name):
             (self.checks if path.parts[0] == "labsupport" else self.lessons).add(lesson[1])
             return

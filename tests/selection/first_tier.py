@@ -7,6 +7,7 @@ Every newcomer waits for these, so a test that is not listed belongs to the seco
 HOUSE_RULES = (
     "test_tidy.py",
     "test_manual.py",
+    "test_records.py",
     "checks/test_misconceptions.py",
     "notebook/test_right_code.py",
     "publish/test_resuming.py",

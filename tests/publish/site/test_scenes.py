@@ -19,13 +19,12 @@ def test_exactly_the_notebooks_with_a_challenge_have_a_scene():
 
 
 @pytest.mark.parametrize("lesson", [*catalogue.TOUR, *catalogue.lessons()], ids=lambda lesson: lesson.number)
-def test_a_scene_was_written_for_the_present_code_of_its_experiment(lesson):
+def test_a_scene_plays_its_own_experiment_and_no_other(lesson):
     notebook = nbformat.read(catalogue.solved_notebook(lesson), 4)
     played = scene_cells.played(lesson.number, notebook)
     if lesson.number in scene_cells.WRITTEN_FOR:
-        ids, expected = scene_cells.WRITTEN_FOR[lesson.number]
-        assert scene_cells.digest([cell for cell in notebook.cells if cell.id in ids]) == expected
-        assert played.id == ids[-1]
+        assert played, "The experiment has changed. tests/test_records.py says what to do."
+        assert played.id == scene_cells.WRITTEN_FOR[lesson.number][0][-1]
         notebook.cells.remove(played)
     assert scene_cells.played(lesson.number, notebook) is None
 
