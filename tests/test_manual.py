@@ -99,8 +99,9 @@ def test_the_pages_that_code_and_notebooks_name_exist():
 
 
 def test_the_source_files_that_the_guide_for_contributors_names_exist():
-    guide = (DOCS / "contributing.md").read_text("utf-8")
-    names = re.findall(r"`((?:labsupport|tests)/[a-z_/.]+)`", guide)
+    pages = (DOCS / "contributing.md", DOCS / "architecture.md", ROOT / "solutions" / "README.md")
+    guide = "".join(page.read_text("utf-8") for page in pages)
+    names = re.findall(r"`((?:labsupport|tests)/[a-z\d_/.]+)`", guide)
     # The reader writes this file in the guide's example.
     assert [name for name in names if not (ROOT / name).exists()] == ["labsupport/services/web.py"]
 
@@ -123,7 +124,7 @@ def test_the_readme_links_to_every_page():
 
 def rows_of_packages():
     """Return the group and the packages of each row of the architecture's table."""
-    table = (DOCS / "contributing.md").read_text("utf-8").split("| Group | Package | Job |")[1].split("\n\n")[0]
+    table = (DOCS / "architecture.md").read_text("utf-8").split("| Group | Package | Job |")[1].split("\n\n")[0]
     rows = []
     for group, names in re.findall(r"^\| (\w*) ?\| (`.+?) \|", table, re.M):
         rows.append((group or rows[-1][0], set(re.findall(r"`(\w+)", names))))

@@ -1,7 +1,7 @@
 """Match a submitted notebook to its lesson, and assemble the code that has to run for each exercise.
 
 An exercise cell is found by nbgrader's `grade_id`, which stays with a cell that is moved, retitled or copied, or by its
-nbformat id. `assembly.attempts` selects the code. This module decides whether there is an answer at all, and
+nbformat id. `attempts` selects the code. This module decides whether there is an answer at all, and
 what the instructor should know about it.
 """
 

@@ -42,7 +42,7 @@ class ParsedNotebook:
         exercises: Its answer to each exercise of the lesson.
         path: Its path in the submitted archive, or an empty string if it is the submitted file itself.
         is_project: Whether its lesson is a project.
-        is_python_file: Whether it is a Python file. `intake.linking` then adds the code that imports its answers.
+        is_python_file: Whether it is a Python file. `linking` then adds the code that imports its answers.
         written: The files that the notebook writes with ``%%writefile``, if an answer is in one of them.
         written_answers: Its answers to the lesson's questions in prose.
         added_cells: The cells that the learner added or edited, if the lesson has such a question.

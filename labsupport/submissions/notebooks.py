@@ -33,7 +33,7 @@ CONFLICT = re.compile(rb"^<{7} ", re.MULTILINE)
 
 
 class Defect(enum.Enum):
-    """Why a file cannot be graded. `intake.advice` has the remedy for each."""
+    """Why a file cannot be graded. `advice` has the remedy for each."""
 
     MALFORMED = "malformed"
     NOT_JSON = "not JSON"

@@ -109,13 +109,14 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
 
 @pytest.mark.long
 def test_a_contributor_releases_an_edit_and_tries_an_answer(tmp_path):
-    release, test, try_answer, *_ = commands(DOCS / "contributing.md")
+    release, record, test, try_answer, *_ = commands(DOCS / "contributing.md")
     course = given.copy_course(tmp_path / "clone")
     git(course, "init", "--initial-branch", "main")
     commit(course, {})
     edit(course / "solutions" / FIRST, smallest="A new paragraph.")
     run(release, course)
     assert sources(course / LESSON)["smallest"] == "A new paragraph."
+    run(record, course)
     # Of the tests that the edit selects, one runs: that of the edited lesson, and of no other.
     tested = run([*test, "-n", "0", "-k", "test_a_lesson_runs_as_it_is_given_out"], course)
     assert " 1 passed" in tested and FIRST.removesuffix(".ipynb") in tested

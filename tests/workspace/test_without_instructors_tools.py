@@ -35,9 +35,10 @@ def test_it_has_the_code_hash_of_its_clone(course):
 
 
 def test_a_learner_can_solve_check_and_hand_in_an_exercise(course):
-    solution = sources(catalogue.solved_notebook(catalogue.lesson("00")))["x-00-1"]
+    solved = sources(catalogue.solved_notebook(catalogue.lesson("00")))
+    solution = solved["x-00-1"]
     edit(course / LESSON, **{"x-00-1": solution})
-    (course / "answer.py").write_text(f"from labsupport import *\n{solution}")
+    (course / "answer.py").write_text(f"from labsupport import Node, message\n{solved['echo-messages']}\n{solution}")
     assert "Hints for exercise 00.1" in run(course, "hint", "00.1")
     assert "PASS" in run(course, "check", "00.1", "answer.py")
     assert "00.2" in run(course, "progress")

@@ -3,9 +3,8 @@
 1. Record. `term` copies the files into the results folder, and `policy` stores the options in term.toml. Every later
    step reads the whole record.
 2. Collect. `intake` and `collect` find the files and their owners, whom `intake.people` follows across class lists. The
-   files are parsed inside the sandbox, and `intake.linking` gives each answer its modules. `pack` runs the same code
-   for a learner.
-3. Assemble. `assembly` selects the statements that each answer depends on.
+   files are parsed inside the sandbox, by `labsupport.submissions`, which ``pack`` also uses.
+3. Assemble. That package selects the statements that each answer depends on, and gives the answer its modules.
 4. File. `term.filing` files each submission under its assignments and authors.
 5. Judge. `judging` sends requests, called *orders*, to local workers (`execution`) or Celery workers (`remote`). It
    records each verdict in the *journal*, so that grading can resume.

@@ -36,7 +36,7 @@ CRASHED = "reading the file crashed two grading processes"
 
 @dataclasses.dataclass(frozen=True)
 class Notebook:
-    """One submitted notebook, as `intake.reader` has parsed it.
+    """One submitted notebook, as `submissions.reader` has parsed it.
 
     Args:
         hand_in: The submitted file, which is the notebook or an archive that contains it.

@@ -1,1 +1,1 @@
-"""Work out which code from a submitted notebook must run for each exercise, and run that code."""
+"""Run the code that `labsupport.submissions` has assembled for an exercise, and compare it with other code."""

@@ -1,4 +1,4 @@
-"""The records that the grader and its grading processes exchange. `grading.records` converts them to JSON."""
+"""The records that the grader and its grading processes exchange. `submissions.records` converts them to JSON."""
 
 from __future__ import annotations
 

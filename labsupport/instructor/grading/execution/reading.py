@@ -1,4 +1,4 @@
-"""Parse submitted files in a sandboxed process (`intake.reader`), and replace that process if it crashes or hangs.
+"""Parse submitted files in a sandboxed process (`submissions.reader`), and replace that process if it crashes or hangs.
 
 One process reads many files, so that it can keep an archive open. Opening a class's archive once per member would take
 quadratic time.

@@ -8,7 +8,7 @@ learners, such as "Section A" or an LMS download. The walk stops at the first na
     a file               jane.ipynb, jane_00_start_here.ipynb
 
 Names inside a learner's own folder or archive are never used, because the learner chooses them. No file is opened
-here. `intake.reader` does that in the sandbox, and `intake.identities` matches the names with
+here. `submissions.reader` does that in the sandbox, and `intake.identities` matches the names with
 the class list.
 """
 

@@ -1,7 +1,7 @@
 """Render a written answer as the learner's notebook showed it.
 
 The learner's text never becomes a tag or an attribute: HTML stays text, a link shows its address and leads nowhere, and
-the only pictures are the copies that `assembly.written_cells` has made. Formulas stay as their source.
+the only pictures are the copies that `submissions.written_cells` has made. Formulas stay as their source.
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ class Settings:
 
     Attributes:
         modules: The modules to import in advance.
-        lessons: The modules that define the lessons. `intake.reader` needs them to parse submissions.
+        lessons: The modules that define the lessons. `submissions.reader` needs them to parse submissions.
         isolated: Whether to use namespaces.
         visible: The paths that submitted code may read.
         scratch: The path of the only directory that submitted code may write to.

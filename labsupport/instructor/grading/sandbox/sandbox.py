@@ -260,7 +260,7 @@ class Zygote(contextlib.AbstractContextManager["Zygote"]):
 
     Args:
         modules: More modules to import in advance.
-        lessons: The modules that define the lessons. `intake.reader` needs them to parse submissions.
+        lessons: The modules that define the lessons. `submissions.reader` needs them to parse submissions.
         isolated: Whether to use namespaces. Pass True if `weaknesses` returns nothing.
         landlock_abi: The version of Landlock to use if `isolated` is False, or 0.
         shown: More directories that submitted code may read.

@@ -24,6 +24,7 @@ ORDER = (
     "servers",
     "api",
     "contributing",
+    "architecture",
     "upgrading",
 )
 
