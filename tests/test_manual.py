@@ -169,7 +169,7 @@ def test_the_example_of_partial_credit_has_the_points_of_its_exercise():
 
 
 def test_the_limit_on_notebooks_is_the_graders():
-    assert f"| Notebooks in one archive | {MAX_NOTEBOOKS} |" in (DOCS / "grading.md").read_text("utf-8")
+    assert f"| Notebooks in one archive | {MAX_NOTEBOOKS} |" in (DOCS / "formats.md").read_text("utf-8")
 
 
 def test_the_recipe_for_jupyterhub_opens_the_first_notebook_of_the_tour():

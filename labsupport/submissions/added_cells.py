@@ -1,6 +1,8 @@
 """Find the cells that a learner added to a notebook or edited. Any of them may be part of a written answer.
 
 Nothing here guesses which question a cell belongs to. The review shows all of them beside each written answer.
+Two written answers are therefore the same only if these cells are the same too. A cell in any wording that the
+instructor has released does not count as edited; ``release`` records those in the lesson's editions.json.
 """
 
 from __future__ import annotations

@@ -87,7 +87,7 @@ def mark(results, name, exercise="00.1"):
 
 
 def test_an_answer_within_the_documented_memory_limit_passes_without_pidfd_open(results):
-    row = re.search(r"^\| Memory.*", (ROOT / "docs/grading.md").read_text("utf-8"), re.MULTILINE)[0]
+    row = re.search(r"^\| Memory.*", (ROOT / "docs/formats.md").read_text("utf-8"), re.MULTILINE)[0]
     assert re.findall(r"([\d,]+) MB", row) == [f"{ResourceLimits.memory_mb:,}", f"{ResourceLimits.total_mb:,}"]
     assert mark(results, "large")["verdict"] == "pass"
 

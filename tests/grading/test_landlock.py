@@ -88,7 +88,7 @@ MACHINE_WIDE = (
     "reads_the_tests_and_solutions",
     "reads_environments_of_others",
 )
-# These meet the limits of Landlock that docs/hosting.md lists, or test a user that Landlock does not rely on.
+# These meet the limits of Landlock that `confinement` lists, or test a user that Landlock does not rely on.
 DIFFERENT = ("fills_the_disk", "keeps_megabytes_in_a_connection", "becomes_root")
 
 

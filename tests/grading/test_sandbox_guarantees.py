@@ -1,4 +1,4 @@
-"""The sandbox keeps the promises of docs/hosting.md, and has the limits that the page states.
+"""The sandbox keeps the promises of docs/hosting.md, and has the limits that its docstrings state.
 
 Every test uses files, mounts and processes of its own. Read-only paths are tested by their flags, not by writing.
 """

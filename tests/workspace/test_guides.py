@@ -1,6 +1,7 @@
 """The commands of the learner's, instructor's and contributor's guides run as printed, in a copy of the course."""
 
 import csv
+import re
 import shutil
 import subprocess
 import sys
@@ -18,6 +19,12 @@ SOLVED = sources(ROOT / "solutions" / FIRST)
 WORKSHEET = b"""Identifier,Full name,Grade,Maximum Grade,Last modified (submission),Last modified (grade)
 Participant 1,Jo Roe,,15,2027-03-14 12:00,-
 Participant 2,Jane Doe,,15,-,-
+"""
+GRADEBOOK = b"""Student,ID,SIS User ID,SIS Login ID,Section,00 Start here (501)
+    Points Possible,,,,,5.00
+"Doe, Jane",101,,jdoe,A,4.00
+"Roe, Jo",102,,jroe,A,
+"Poe, Sam",103,,spoe,A,
 """
 
 
@@ -87,7 +94,8 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
     term.write_text(policy.replace('# due = ""', 'due = "2027-03-14 23:59"'), "utf-8")
     run(release, course)
     assert (course / "course.zip").exists()
-    assert "week-01" in run(plan, course)
+    (shown,) = code_blocks(DOCS / "first-week.md", "text")
+    assert shown.removesuffix("...\n") in run(plan, course)
 
     solved = (ROOT / "solutions" / FIRST).read_bytes()
     download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
@@ -105,6 +113,34 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
     # Jane's file is late by two started days, at 10% each.
     assert {row["Full name"]: row["Grade"] for row in rows} == {"Jo Roe": "5.00", "Jane Doe": "4.00"}
     assert (course / "results/feedback_week-01.zip").exists()
+
+
+def test_grade_prints_what_its_reference_shows(course):
+    page = DOCS / "grading.md"
+    first, _, resubmit, improve, export = commands(page)
+    first_output, *later_outputs = code_blocks(page, "text")
+    solved = (ROOT / "solutions" / FIRST).read_bytes()
+    counts_duplicates = solved.replace(b"if message.number != self.current_number:", b"if False:")
+    files = {
+        f"week1/Jane Doe/{FIRST}": solved,
+        f"week1/Jo Roe/{FIRST}": counts_duplicates,
+        f"week1/Sam Poe/{FIRST}": (course / LESSON).read_bytes(),
+        f"Jo Roe/{FIRST}": solved,
+        f"Sam Poe/{FIRST}": solved,
+        "gradebook.csv": GRADEBOOK,
+    }
+    write(course, files)
+    options = ["--allow-unsandboxed", "--seed", re.search(r"seed (\d+)", first_output)[1]]
+    assert first_output in run([*first, *options], course)
+
+    with (course / "results/changes.csv").open("a") as changes:
+        changes.write("Sam Poe,00,,1,,,,\n")
+    run([*PROGRAM, "grade", "--out", "results", *options], course)
+    for command, status, shown in zip([resubmit, improve, export], [0, 1, 1], later_outputs, strict=True):
+        printed = run([*command, *options], course, status).splitlines()
+        assert [line for line in shown.splitlines() if line not in printed] == []
+    rows = csv.reader((course / "results/canvas_00.csv").read_text("utf-8-sig").splitlines()[2:])
+    assert [(row[0], row[-1]) for row in rows] == [("Roe, Jo", "5.00")]
 
 
 @pytest.mark.long

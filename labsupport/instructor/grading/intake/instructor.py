@@ -6,7 +6,7 @@
     Jo Roe,12.2,,,0,,,
     jd_laptop,,,,,,Jane Doe,
 
-docs/grading.md describes the columns. A line's scope is its `lesson`, followed by its `version` if it has one, as in
+docs/formats.md describes the columns. A line's scope is its `lesson`, followed by its `version` if it has one, as in
 "12.1 v2" or "week-01, v2". This module only parses the table; `grading.decisions` says what each line applies to.
 """
 

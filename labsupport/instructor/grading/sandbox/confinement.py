@@ -1,4 +1,19 @@
-"""Confine a process without namespaces: combine `landlock` and `host_filter` on the sandbox's list of paths."""
+"""Confine a process without namespaces: combine `landlock` and `host_filter` on the sandbox's list of paths.
+
+This is weaker than namespaces in these ways:
+
+- A known path's size, times and attributes are visible. A launch that `lists_processes` sees every command line.
+- Landlock's network rules name ports and not hosts. Code that may use TCP reaches any host, including the servers of
+  another answer. From Linux 6.7, it reaches only `landlock.allowed_ports`. TCP buffers can grow to the default size.
+- Scratch space, processes and threads are watched ten times a second, and code beyond a limit is killed. A deleted file
+  that is hidden on purpose can escape the count.
+- Before Linux 6.12, a signal can reach another process of the same user, if its target exits at that moment and the PID
+  is reused.
+
+It also refuses some harmless things, and an answer that fails with such a refusal goes to review. Code cannot open UDP
+or Unix sockets, share a `multiprocessing` lock with a spawned process, read /proc/self in a process that it has
+started, or write to /tmp by that name. Forking and `tempfile` work, but changing a file's mode or times has no effect.
+"""
 
 from __future__ import annotations
 

@@ -23,6 +23,9 @@ Closing a sandbox kills its init process, and the kernel then kills everything e
 Where namespaces are unavailable, `confinement` enforces the same list of paths with Landlock. Without that too, only
 the resource limits and the separate user remain. `weaknesses` reports both cases.
 
+No mechanism stops an answer from locking a file that it can read. An installation that needs that lock, such as
+``fetch``, waits until the exercise ends.
+
 Why not bubblewrap? It sets up the same namespaces, but then it must execute a new program. Every child would spend a
 second on imports instead of a millisecond on a fork, and a class needs thousands of children. Bubblewrap would also be
 one more system package to install, and it would still need our seccomp filter and our watch on total memory.

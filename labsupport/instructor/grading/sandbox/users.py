@@ -7,6 +7,10 @@ That user cannot read a course that root installed with `umask 077`, or a Python
 without capabilities, and the grader warns. Giving the separate user a capability would be worse. CAP_DAC_OVERRIDE opens
 the files, FIFOs and sockets of every user below a visible path, such as those of a database in /usr/local.
 CAP_DAC_READ_SEARCH opens the same files, and permits open_by_handle_at(2), which reaches files outside a bind mount.
+
+With namespaces or Landlock, code that runs as root still writes files only in the scratch directory, and is killed
+beyond the process limit. But it can read root's private files below the visible paths, and with namespaces it can use
+root's sockets and FIFOs there. With neither, it has no process limit.
 """
 
 from __future__ import annotations

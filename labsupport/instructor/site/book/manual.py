@@ -18,6 +18,7 @@ ORDER = (
     "teaching",
     "first-week",
     "grading",
+    "formats",
     "hosting",
     "writing-an-exercise",
     "your-service",
