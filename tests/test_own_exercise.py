@@ -26,9 +26,13 @@ from tests.workspace.clones import commit, git
 from tests.workspace.editions import sources
 
 PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8").partition("\n## Full checks\n")[2]
-LESSON, CHECK, SETUP, SOLUTION, CALL, SCRIPTED_CHECK, FUNCTION_CHECK, STAGED_LESSON, SHIPPER, BROKER_CHECK = re.findall(
-    r"```python\n(.*?)\n```", PAGE, re.S
-)
+LESSON, CHECK, SETUP, SOLUTION, CALL = re.findall(r"```python\n(.*?)\n```", PAGE, re.S)
+EXAMPLES = ROOT / "docs" / "example-checks"
+SCRIPTED_CHECK = (EXAMPLES / "scripted_tokens.py").read_text("utf-8")
+FUNCTION_CHECK = (EXAMPLES / "dedupe.py").read_text("utf-8")
+STAGED_LESSON = (EXAMPLES / "l51_shipping" / "lesson.py").read_text("utf-8")
+BROKER_CHECK = (EXAMPLES / "l51_shipping" / "shipping.py").read_text("utf-8")
+SHIPPER = (EXAMPLES / "ship_orders.py").read_text("utf-8")
 FORGETFUL = SOLUTION.replace("ctx.save(token=self.token)", "pass")
 NOTEBOOK = "50_tokens.ipynb"
 
@@ -339,13 +343,13 @@ def test_the_check_against_a_real_broker_tells_the_answers_apart(tmp_path, monke
 
 def test_the_staged_exercise_runs_as_printed_and_the_review_shows_written_answers(tmp_path):
     own = tmp_path / "own"
-    for name, code in re.findall(r"`(lessons/lab_checks/l51\S+)`:\n\n```python\n(.*?)```", PAGE, re.S):
-        (own / name).parent.mkdir(parents=True, exist_ok=True)
-        (own / name).write_text(code)
-    [(name, setup, call)] = re.findall(r"`solutions/(51\S+)`, the first cell is `(.+?)`[^`]+`(.+?)`", PAGE)
+    shutil.copytree(EXAMPLES / "l51_shipping", own / "lessons" / "lab_checks" / "l51_shipping")
+    [name] = re.findall(r"solutions/(51\S+)", STAGED_LESSON)
+    setup, call = re.findall(r"(?m)^\d\. ``(.+?)``", STAGED_LESSON)
+    marked = SHIPPER.replace("(client):\n", "(client):\n    ### BEGIN SOLUTION\n") + "    ### END SOLUTION"
     cells = [
         nbformat.v4.new_code_cell(setup),
-        nbformat.v4.new_code_cell(SHIPPER, metadata={"tags": ["exercise"]}),
+        nbformat.v4.new_code_cell(marked, metadata={"tags": ["exercise"]}),
         nbformat.v4.new_code_cell(call, metadata={"tags": ["check"]}),
         nbformat.v4.new_markdown_cell("Why acknowledge last?\n### BEGIN SOLUTION\nOurs\n### END SOLUTION"),
     ]

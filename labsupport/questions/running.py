@@ -107,7 +107,8 @@ class Notebook:
     def run_test(self, number: int, is_shared: bool, on_failure: Callable[[BaseException], None]) -> Any:
         """Run a test cell, and return the value of its last expression.
 
-        The tests see each given value, even if the learner has bound its name to something else.
+        The tests see each given value, even if the learner has bound its name to something else. After a failure,
+        the cell's other statements still run, so that later tests get what it prepares.
 
         Args:
             is_shared: Whether the learner's functions then see the given value too, instead of their own.

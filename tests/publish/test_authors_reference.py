@@ -1,5 +1,6 @@
-"""Every name that docs/writing-an-exercise.md teaches has an entry in the reference."""
+"""Every name that docs/writing-an-exercise.md or one of its examples teaches has an entry in the reference."""
 
+import ast
 import functools
 import re
 
@@ -11,7 +12,17 @@ from labsupport.instructor.api_reference.contents import FOR_AUTHORS
 from labsupport.instructor.api_reference.entries import describe
 from tests.manual import CODE_BLOCK, DOCS
 
-GUIDE = (DOCS / "writing-an-exercise.md").read_text("utf-8")
+
+def as_section(example):
+    """Return an example file as a section of the guide, whose text is the file's docstring."""
+    code = example.read_text("utf-8")
+    text = ast.get_docstring(ast.parse(code)).replace("``", "`")
+    return f"\n## {example.name}\n\n{text}\n\n```python\n{code}```\n"
+
+
+EXAMPLES = "".join(map(as_section, sorted((DOCS / "example-checks").rglob("*.py"), reverse=True)))
+# The page's last section is about a `Stage`, as is the last of the examples.
+GUIDE = (DOCS / "writing-an-exercise.md").read_text("utf-8").replace("\n## Other kinds", f"{EXAMPLES}\n## Other kinds")
 MODULE_OF = {name: module for module, names in FOR_AUTHORS.items() for name in names.split()}
 # The class of each object whose members the guide uses. That of `self` depends on the section.
 CLASS_OF = {

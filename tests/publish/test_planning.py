@@ -10,6 +10,7 @@ import pytest
 from labsupport.environment import ROOT
 from labsupport.instructor.edition import outlines, planning, release
 from labsupport.instructor.grading.policy.file import PolicyFile
+from labsupport.instructor.grading.reports import summary
 from labsupport.lessons import catalogue
 
 PAGE = (ROOT / planning.PAGE).read_text("utf-8")
@@ -21,6 +22,13 @@ OUTLINES = {number: outlines.read(lesson) for number, lesson in LESSONS.items()}
 def generated(request: str) -> re.Match[str]:
     """Return the generated part whose request contains these words."""
     return next(part for part in planning.PART.finditer(PAGE) if request in part["request"])
+
+
+def table_of(route: str) -> str:
+    """Return the table of a route on the page, or of a ready term, of which the page may have only a summary."""
+    if route == "route":
+        return generated(route)[0]
+    return planning._generate(f"term terms/{route}.toml", OUTLINES, ROOT / "docs")
 
 
 def exercises_in(text: str) -> list[str]:
@@ -56,7 +64,7 @@ def test_an_outline_has_the_values_in_the_notebook():
 
 @pytest.mark.parametrize("route", ["route", "10-weeks", "12-weeks", "14-weeks"])
 def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
-    order = exercises_in(generated(route)[0])
+    order = exercises_in(table_of(route))
     assert len(order) == len(set(order)) > 0
     for position, exercise_id in enumerate(order):
         outline = OUTLINES[exercise_id[:2]]
@@ -68,18 +76,21 @@ def test_a_route_takes_prerequisites_and_earlier_milestones_first(route):
 @pytest.mark.parametrize("weeks", [10, 12, 14])
 def test_the_grader_assigns_the_stated_work_hours_and_weight_each_week(weeks, tmp_path):
     shutil.copy(ROOT / "docs" / "terms" / f"{weeks}-weeks.toml", tmp_path / "term.toml")
-    *assignments, exam = PolicyFile(tmp_path).policy(LESSONS).assignments
+    policy = PolicyFile(tmp_path).policy(LESSONS)
+    *assignments, exam = policy.assignments
+    printed_weights = {name: weight for name, *_, weight in summary.plan(policy)}
     table = generated(f"{weeks}-weeks")
-    text = table[0]
-    assert f"| {exam.title} |  | {exam.rules.weight} |" in text
+    text = table_of(f"{weeks}-weeks")
+    assert text.splitlines()[-1] in table[0]
+    assert f"| {exam.title} |  | {printed_weights[exam.name]} |" in text
     limit = float(re.findall(r"more\sthan\s(\S+)\shours", PAGE[: table.start()])[-1])
-    rows = re.findall(r"^\| (\d+) \| (.+) \| (\S+) to (\S+) \| (\d+) \|$", text, re.MULTILINE)
+    rows = re.findall(r"^\| (\d+) \| (.+) \| (\S+) to (\S+) \| (\S+%) \|$", text, re.MULTILINE)
     assert len(rows) == weeks
     assert sum(assignment.rules.weight for assignment in assignments) == 100
     for assignment, (week, work, low, high, weight) in zip(assignments, rows, strict=True):
         assert assignment.name == f"week-{int(week):02}"
         assert assignment.ids == set(exercises_in(work))
-        assert assignment.rules.weight == int(weight)
+        assert printed_weights[assignment.name] == weight
         shares = {number: part.points / LESSONS[number].points for number, part in assignment.parts.items()}
         for end, stated in enumerate((low, high)):
             hours = sum(share * OUTLINES[number].hours[end] for number, share in shares.items())
@@ -94,7 +105,7 @@ def test_a_lesson_of_part_one_builds_on_the_tour(number):
 
 @pytest.mark.parametrize(("weeks", "first_weeks"), [(10, "1 2 3 3 4"), (12, "1 2 4 6 8 5 11"), (14, "1 2 3 3 4")])
 def test_a_term_prepares_with_each_notebook_of_the_tour_in_the_first_week_that_needs_it(weeks, first_weeks):
-    in_table = re.findall(r"(?m)^\| (\d+) \| ([^|]*)", generated(f"{weeks}-weeks")[0])
+    in_table = re.findall(r"(?m)^\| (\d+) \| ([^|]*)", table_of(f"{weeks}-weeks"))
     policy = (ROOT / "docs" / "terms" / f"{weeks}-weeks.toml").read_text("utf-8")
     in_file = re.findall(r"week-(\d+)\]\n# Preparation(.+)", policy)
     for rows in (in_table, in_file):
@@ -137,7 +148,8 @@ def test_a_fork_without_a_lesson_gets_all_tables_without_it(number, removed, mon
         )
     page = planning.page(ROOT / planning.PAGE) + planning.outlines_page()
     assert gone.notebook not in page
-    assert re.search(rf"\| {number}(\.1)? \(not in this course\)", page)
+    table = planning._generate("term terms/14-weeks.toml", planning._read_course(), ROOT / "docs")
+    assert re.search(rf"\| {number}(\.1)? \(not in this course\)", table)
     assert page.count("This route takes") == 4
     assert page.count("**Objectives.**") == len(LESSONS) - 1
 
@@ -166,7 +178,7 @@ def release_with(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("term", "weights"),
     [
-        ("[assignments.00]\n[assignments.01]\nweight = 3", ["1", "3"]),
+        ("[assignments.00]\n[assignments.01]\nweight = 3", ["25%", "75%"]),
         ('[assignments.a]\nexercises = 0\n[assignments.b]\nexercises = [1.1, "01.3"]', ["by points"] * 2),
     ],
 )

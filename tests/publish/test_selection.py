@@ -62,6 +62,7 @@ def test_no_name_in_the_courses_own_text_brings_a_file(whole_course):
     names |= {"class.csv", "report.html", "shop.sqlite", "test_ring.py", "Untitled.ipynb", "redis.py", "notes.md"}
     folders = {name.rpartition("/")[0] for name in shipped.listed()}
     planted = {f"{folder}/{name}" for folder in folders for name in names} - shipped.listed()
+    planted |= {"lessons/lab_checks/l51_shipping/shipping.py"}  # An example in the manual names this check.
     try:
         write(whole_course, dict.fromkeys(planted, b"SECRET = 1"))
         assert added(whole_course) == set()

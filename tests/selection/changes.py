@@ -68,6 +68,7 @@ TESTED_IN = {
     "pytest_labsupport.py": "testing",
     "docs/api": "test_public_api.py",
     "solutions/paper/": "problems",
+    "docs/example-checks/": "test_own_exercise.py",
     "docs/terms/": "publish/test_planning.py",
 }
 

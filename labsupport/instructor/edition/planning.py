@@ -5,6 +5,7 @@ A generated part lies between ``<!-- generated: KIND -->`` and ``<!-- end -->``.
     overview        a table of all lessons
     route NN NN …   a table of these lessons, in this order
     term FILE       a table of the assignments in a term.toml, one per week with its preparation, and of its exams
+    summary FILE    only the hours of such a term, and the work that it omits
 
 A fork may change any lesson or term file, so no part stops a release.
 """
@@ -71,7 +72,9 @@ def _generate(request: str, course: Course, folder: Path) -> str:
             return _route(numbers, course)
         case ["term", name]:
             return _term(folder / name, course)
-    raise ValueError("the kinds of part are overview, route and term")
+        case ["summary", name]:
+            return _summary([item for _, _, work, _ in assignments(folder / name) for item in work], course)
+    raise ValueError("the kinds of part are overview, route, term and summary")
 
 
 def _overview(course: Course) -> str:
@@ -125,7 +128,8 @@ def _term(path: Path, course: Course) -> str:
     weeks = itertools.count(1)
     term = assignments(path)
     steps = ([outline for item in work if (outline := _find(item, course)[0])] for _, _, work, _ in term)
-    for (_, exam, work, weight), stops in zip(term, outlines.preparation(steps), strict=True):
+    shares = _as_percentages([weight for *_, weight in term])
+    for (_, exam, work, _), weight, stops in zip(term, shares, outlines.preparation(steps), strict=True):
         if exam:
             rows.append(("", "", exam, "", weight))
         else:
@@ -133,6 +137,15 @@ def _term(path: Path, course: Course) -> str:
             rows.append((next(weeks), preparation, _describe(work, course), _hours(work, course), weight))
         all_work += work
     return f"{_table(('Week', 'Preparation', 'Work', 'Hours', 'Weight'), rows)}\n\n{_summary(all_work, course)}"
+
+
+def _as_percentages(weights: Sequence[object]) -> Sequence[object]:
+    """Return each weight's share of the term total, as ``grade`` prints it, unless the weights give no total."""
+    numbers = [weight for weight in weights if isinstance(weight, int | float)]
+    total = sum(numbers)
+    if len(numbers) < len(weights) or not total:
+        return weights
+    return [f"{100 * weight / total:.3g}%" for weight in numbers]
 
 
 def assignments(path: Path) -> list[tuple[str, str, list[str], object]]:

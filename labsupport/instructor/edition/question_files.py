@@ -180,13 +180,13 @@ def starters(found: Files, folder: Path, at_risk: Collection[str], named: Names)
         if f"lessons/{name}" not in named.ever:
             raise LearnerError(
                 f"{path} is a starter, or has a namesake in solutions/, so nothing was released.",
-                cause="it may hold your answers from a rehearsal",
+                cause="running your solutions may have left answers in it",
                 do=f"if learners should get it, name it in {selection.LIST}; otherwise move it away",
             )
         if earlier.get(name, digests[name]) != digests[name]:
             raise LearnerError(
                 f"{path} has changed since the last release, so nothing was released.",
-                cause="it may hold your answers from a rehearsal",
+                cause="running your solutions may have left answers in it",
                 do=f"restore it; if learners should get the new version, add --include lessons/{name}",
             )
     return digests

@@ -2,6 +2,8 @@
 
 A page refers to a file with a link. Code also does so with an import, or by spelling the file's whole name in a string
 or a shell command. All names are paths in the course's folder, such as "lessons/images/ring.svg".
+
+A link is a Markdown link, a reference link, or a ``src`` or ``href``. A name in prose or a comment is no reference.
 """
 
 from __future__ import annotations
@@ -30,6 +32,8 @@ MARKUP = (".html", ".htm", ".svg")
 PROGRAMS = (".py", ".proto", ".thrift")
 # `course_file` looks in the first of these, and the lessons give the second to their compilers.
 SEARCH_PATH = ("lessons", "lessons/idl")
+# The manual's examples name modules that an instructor who follows it has too, perhaps for a lesson that is withheld.
+EXAMPLE_CHECKS = "docs/example-checks/"
 LESSONS_PACKAGE = "labsupport/lessons/"
 
 
@@ -54,6 +58,8 @@ class Text:
         of the learner's work, which an instructor who has rehearsed the lesson has too.
         """
         text = cls(name)
+        if name.startswith(EXAMPLE_CHECKS):
+            return text
         released = _released().get(name, {}) if name in shipped.listed() else {}
         if versions.digest(data) in released or (is_courses_code(name) and not name.endswith(".py")):
             return text

@@ -13,7 +13,8 @@ from labsupport.lessons import catalogue, route
 
 PAGES_OF_THE_FULL_COURSE = re.compile(
     r"lessons/(CONCEPTS\.md|examples/(?!shop/|README\.md).*)"
-    r"|docs/(terms/.*|(teaching|first-week|grading|hosting|writing-an-exercise|contributing|architecture)\.md)"
+    r"|docs/(terms|example-checks)/.*"
+    r"|docs/(teaching|first-week|grading|formats|hosting|writing-an-exercise|contributing|architecture)\.md"
 )
 EXAMPLES = "lessons/examples/README.md"
 KEPT_IF_NAMED = ("lessons/images/", "lessons/idl/")

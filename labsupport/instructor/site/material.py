@@ -15,7 +15,7 @@ from labsupport.instructor.edition import edition, navigation, selection
 from labsupport.lessons import catalogue, route
 
 # The lessons and the manual show or link to the course's files in these folders.
-FOLDERS = ("lessons/images/", "lessons/idl/", "lessons/examples/", "docs/terms/")
+FOLDERS = ("lessons/images/", "lessons/idl/", "lessons/examples/", "docs/terms/", "docs/example-checks/")
 EXAMPLES_PAGE = "lessons/examples/README.md"
 
 

@@ -223,6 +223,12 @@ def test_a_run_of_the_landing_page_fails_because_of_its_bug_and_shows_no_answer(
     assert "on_read" not in {function.name for function in run.functions}, "these runs have only writes"
 
 
+def test_the_page_on_exercises_offers_its_example_checks(files, pages):
+    for name in ("example-checks/dedupe.py", "example-checks/l51_shipping/lesson.py"):
+        assert pages["docs/writing-an-exercise.html"].select(f'a[href="{name}"]')
+        assert files[f"docs/{name}"] == (ROOT / "docs" / name).read_text("utf-8")
+
+
 def test_the_page_on_teaching_offers_its_term_files(files, pages):
     for name in ("terms/10-weeks.toml", "terms/14-weeks.toml"):
         assert pages["docs/teaching.html"].select(f'a[href="{name}"]')

@@ -27,7 +27,9 @@ IN_NOTEBOOK = {"PASSED": "pass", "FAILED": "fail", "SKIPPED": "not started"}
 
 
 def test_the_notebook_the_workflow_and_the_grader_agree_on_a_workshop(newcomer):
-    hand_out, pack, grade = commands(DOCS / "teaching.md")[:3]
+    printed = commands(DOCS / "teaching.md")
+    first = next(index for index, words in enumerate(printed) if "workshop" in words)
+    hand_out, pack, grade = printed[first : first + 3]
     newcomer.run(*hand_out)
     submissions = newcomer.course / "submissions"
     newcomer.run("mkdir", submissions)
