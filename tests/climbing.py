@@ -1,8 +1,7 @@
 """Find the steps from an exercise's starter to its reference.
 
-The model-written file steps/12.1/2.py is the exercise cell of a learner who has just finished stage 2. The starter and
-the reference come from the solved notebook. Each staged exercise has a credit.json, which names stored wrong answers:
-the `central` mistake, any that are `also_central` and, on real servers, those that lack only some `hardening`.
+The model-written file tests/exercises/12.1/steps/2.py is the exercise cell of a learner who has just finished stage 2.
+The starter and the reference come from the solved notebook.
 """
 
 from __future__ import annotations
@@ -12,12 +11,12 @@ import json
 from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.submissions.assemble import Pristine
-from tests.judging import TESTS, answer_in
+from tests.exercise_folders import FOLDERS, answer_path, expected
+from tests.judging import answer_in
 
-STEPS = TESTS / "steps"
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 STAGED = [exercise for exercise in EXERCISES if exercise._staircase]
-WALKED = [exercise for exercise in STAGED if exercise.id < "15" or (STEPS / exercise.id / "1.py").is_file()]
+WALKED = [exercise for exercise in STAGED if exercise.id < "15" or (FOLDERS / exercise.id / "steps/1.py").is_file()]
 
 
 def _notebook_and_cell(exercise):
@@ -30,7 +29,7 @@ def _notebook_and_cell(exercise):
 def steps(exercise):
     """Return the exercise cell after each stage, from the starter to the reference."""
     _, cell = _notebook_and_cell(exercise)
-    between = sorted((STEPS / exercise.id).glob("*.py"), key=lambda path: int(path.stem))
+    between = sorted((FOLDERS / exercise.id / "steps").glob("*.py"), key=lambda path: int(path.stem))
     return [conversion.learners_source(cell), *(path.read_text("utf-8") for path in between), "".join(cell["source"])]
 
 
@@ -42,12 +41,12 @@ def answer_with(exercise, source):
 
 
 def named_mistakes(exercise):
-    """Return the contents of an exercise's credit.json."""
-    return json.loads((STEPS / exercise.id / "credit.json").read_bytes())
+    """Return the table `[credit]` of an exercise's expected.toml."""
+    return expected(exercise.id)["credit"]
 
 
 def wrong_answer(exercise, name):
-    return TESTS / "wrong_answers" / exercise.id / f"{name}.py"
+    return answer_path("wrong", f"{exercise.id}/{name}")
 
 
 def central_mistakes(exercise):

@@ -3,14 +3,13 @@
 A wrong answer's file is named after its misconception, as in `auto_ack.py`. Other answers with the same mistake add a
 suffix after a hyphen, as in `auto_ack-pulls.py`. If the exercise lists no misconception for the mistake, the name
 starts with `unnamed-`, and the verdict must name none, because a wrong diagnosis would mislead the learner.
-An answer in `production_answers` earns its points, and is named after the production case's diagnosis.
+An answer in production/ earns its points, and is named after the production case's diagnosis.
 """
 
 from __future__ import annotations
 
 import contextlib
 import functools
-import json
 import pathlib
 import queue
 import re
@@ -35,6 +34,7 @@ from labsupport.submissions.notebooks import read
 from labsupport.view.cards import HAPPENED, VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
 from labsupport.view.climb import Climb
+from tests.exercise_folders import FOLDERS, answer_path, expected, expected_by_folder, folder_name
 from tests.lessons.edited_solution import full_source
 
 TESTS = pathlib.Path(__file__).resolve().parent
@@ -43,22 +43,25 @@ SIDE_BY_SIDE = 4  # Several checks can share a core, because they mostly wait fo
 
 def answer_files(exercise: str = "*") -> list[pathlib.Path]:
     """Return the paths of the stored answers to one exercise or to all of them, with the right answers first."""
-    folders = [f"right_answers/{exercise}", f"wrong_answers/{exercise}"]
+    folders = [f"{exercise}/right", f"{exercise}/wrong"]
     if "." in exercise:
-        folders.insert(0, f"right_answers/{exercise.partition('.')[0]}")
-    return [path for folder in folders for path in sorted(TESTS.glob(f"{folder}/*.py"))]
+        folders.insert(0, f"{exercise.partition('.')[0]}/right")
+    return [path for folder in folders for path in sorted(FOLDERS.glob(f"{folder}/*.py"))]
 
 
 def default_answers() -> list[pathlib.Path]:
     """Return the stored answers that the two tiers judge."""
-    lines = (TESTS / "checks" / "default_answers.txt").read_text("utf-8").splitlines()
-    return [TESTS / line for line in lines if line and not line.startswith("#")]
+    paths = []
+    for folder, tables in expected_by_folder().items():
+        for kind, names in tables.get("default", {}).items():
+            paths += [answer_path(kind, f"{folder}/{name}") for name in names]
+    return paths
 
 
 def witnesses(exercise_id: str) -> dict[int, pathlib.Path]:
     """Map the number of each requirement of an exercise to a stored wrong answer whose verdict cites it."""
-    table = json.loads((TESTS / "checks" / "requirements" / f"{exercise_id[:2]}.json").read_bytes())
-    return {int(number): TESTS / "wrong_answers" / name for number, name in table[exercise_id].items()}
+    table = expected(exercise_id).get("requirements", {})
+    return {int(number): answer_path("wrong", f"{exercise_id}/{name}") for number, name in table.items()}
 
 
 def cites(verdict: Verdict, exercise: Exercise, number: int) -> bool:
@@ -91,13 +94,13 @@ def assert_names_fault_and_sentence(verdict: Verdict, exercise: Exercise) -> Non
 
 def exercises_of(path: pathlib.Path) -> tuple[Exercise, ...]:
     """Return the exercises that a stored answer is for. A folder named after a project serves all its milestones."""
-    name = path.parent.name
+    name = folder_name(path)
     return (catalogue.find(name),) if "." in name else catalogue.lesson(name).exercises
 
 
 def misconception(path: pathlib.Path) -> str | None:
     """Return the misconception that an answer's verdict must name, "" for none, or None for a right answer."""
-    if path.parts[-3] == "right_answers":
+    if path.parent.name == "right":
         return None
     name = path.stem.partition("-")[0]
     return "" if name == "unnamed" else name

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from labsupport.checks.exercise import Exercise
 from labsupport.lessons import catalogue
+from tests.exercise_folders import FOLDERS
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PAGE = ROOT / "solutions" / "MISCONCEPTIONS.md"
@@ -41,7 +42,7 @@ def lines() -> Iterator[str]:
 
 def answers(exercise: Exercise, name: str) -> Iterator[str]:
     """Yield a link to each answer with the misconception `name`, labeled with how it differs from the others."""
-    folders = [ROOT / "tests" / kind / exercise.id for kind in ("wrong_answers", "production_answers")]
+    folders = [FOLDERS / exercise.id / kind for kind in ("wrong", "production")]
     for path in (path for folder in folders for path in sorted(folder.glob("*.py"))):
         misconception, _, differs = path.stem.partition("-")
         if misconception == name:

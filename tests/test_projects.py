@@ -142,7 +142,7 @@ def test_only_the_modules_that_a_file_imports_are_read(tmp_path, monkeypatch):
 
 
 def test_a_file_gets_another_hash_function_in_each_process(project):
-    card = check_file("07.1", ROOT / "tests" / "wrong_answers" / "07.1" / "hash_of_one_process.py")
+    card = check_file("07.1", ROOT / "tests" / "exercises" / "07.1" / "wrong" / "hash_of_one_process.py")
     assert card.verdict.misconception == "hash_of_one_process"
 
 

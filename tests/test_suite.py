@@ -15,6 +15,7 @@ from labsupport.environment import ROOT, programs
 from labsupport.lessons import catalogue
 from labsupport.services.commands import missing_parts, prefetch
 from tests import suite
+from tests.exercise_folders import folder_name
 from tests.judging import default_answers, exercises_of, misconception
 from tests.selection import first_tier, missing_servers, tiers
 
@@ -122,8 +123,8 @@ def test_the_first_tier_starts_no_server_that_would_install_itself():
 
 
 def test_the_first_tier_has_a_right_and_a_wrong_answer_to_each_of_its_exercises():
-    stored = {f"{path.parent.name}-{path.stem}": path for path in default_answers()}
-    judged = {(stored[name].parent.name, misconception(stored[name]) is None) for name in first_tier.ANSWERS}
+    stored = {f"{folder_name(path)}-{path.stem}": path for path in default_answers()}
+    judged = {(folder_name(stored[name]), misconception(stored[name]) is None) for name in first_tier.ANSWERS}
     assert judged == {(exercise, is_right) for exercise, _ in judged for is_right in (True, False)}
 
 

@@ -429,7 +429,7 @@ def test_an_exercise_has_enough_answers_and_each_wrong_one_bears_a_misconception
     names = [misconception(path) for path in answer_files(exercise.id)]
     wrong = {*names} - {None}
     assert None in names and len(wrong) >= 4
-    wrong |= set(map(misconception, ROOT.glob(f"tests/production_answers/{exercise.id}/*.py")))
+    wrong |= set(map(misconception, ROOT.glob(f"tests/exercises/{exercise.id}/production/*.py")))
     assert wrong - {""} == set(exercise.misconceptions)
 
 

@@ -17,6 +17,7 @@ from pathlib import Path
 from labsupport.cluster.cluster import Cluster
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft, WriteKey
+from tests.exercise_folders import answer_path, folder_name
 from tests.judging import TESTS, Judge, is_right, misconception, side_by_side, stored_answer
 from tests.waiting import until
 
@@ -52,7 +53,7 @@ def _mistakes(seeds: int) -> Iterator[dict]:
     with side_by_side() as judge_all:
         for exercise, names in MISTAKES.items():
             for name in names.split():
-                path = TESTS / "wrong_answers" / exercise / f"{name}.py"
+                path = TESTS / "exercises" / exercise / "wrong" / f"{name}.py"
                 found, times, events = zip(
                     *judge_all(functools.partial(_judge_mistake, path), range(1, seeds + 1)), strict=True
                 )
@@ -67,7 +68,7 @@ def _mistakes(seeds: int) -> Iterator[dict]:
 
 def _judge_mistake(path: Path, judge: Judge, seed: int) -> tuple[bool, float, int]:
     """Return whether the check identifies the mistake, how long it takes, and how many events its evidence has."""
-    exercise, began = catalogue.find(path.parent.name), time.monotonic()
+    exercise, began = catalogue.find(folder_name(path)), time.monotonic()
     verdict = judge.verdict(exercise, stored_answer(exercise, path), seed)
     evidence = "\n".join(verdict.evidence)
     shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", evidence), re.findall(r"(\d+) events are not shown", evidence)
@@ -106,7 +107,7 @@ def _history(nemesis: str) -> dict:
     """Run the Maelstrom command from lesson 10 on five processes."""
     arguments = f"maelstrom run -w lin-kv --nemesis {nemesis} --nemesis-interval 2 --rate 30".split()
     arguments += ["--time-limit", str(HISTORY_S)]
-    program = f"{TESTS / 'right_answers' / '10.5' / 'ask_is_a_coroutine.py'}:Clients"
+    program = f"{answer_path('right', '10.5/ask_is_a_coroutine')}:Clients"
     run = subprocess.run(
         [sys.executable, "-m", "labsupport", *arguments, "--bin", program], stdout=sys.stderr, check=False
     )

@@ -38,7 +38,7 @@ from labsupport.instructor.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch
 from tests import given
-from tests.bench.copies import MAX_COST_RATIO, RELEASE, released_copy
+from tests.bench.copies import MAX_COST_RATIO, RELEASE, answers_in, released_copy
 from tests.bench.peer_graders import autograde, run_peer
 from tests.lessons.edited_solution import full_source
 
@@ -233,8 +233,8 @@ def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> fl
     lesson = catalogue.lesson(number)
     submissions = folder / "in"
     answers = {
-        exercise.id: sorted((answers_from / "tests" / "right_answers" / exercise.id).glob("*.py"))
-        + sorted((answers_from / "tests" / "wrong_answers" / exercise.id).glob("*.py"))[:2]
+        exercise.id: sorted(answers_in(answers_from, exercise.id, "right").glob("*.py"))
+        + sorted(answers_in(answers_from, exercise.id, "wrong").glob("*.py"))[:2]
         for exercise in lesson.exercises
     }
     for index in range(size):
@@ -242,7 +242,7 @@ def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> fl
         for cell in notebook["cells"]:
             for id_, files in answers.items():
                 if cell["id"] == f"x-{id_.replace('.', '-')}":
-                    cell["source"] = full_source(files[index % len(files)])
+                    cell["source"] = full_source(files[index % len(files)], answers_from / "tests")
         (submissions / f"learner{index}").mkdir(parents=True)
         file = submissions / f"learner{index}" / f"{lesson.notebook}.ipynb"
         file.write_text(json.dumps(_named(notebook, str(index))), "utf-8")
@@ -255,7 +255,8 @@ def _lesson_rate(folder: Path, number: str, size: int, answers_from: Path) -> fl
         for mark in learner.papers[0].marks:
             files = answers[mark.exercise.id]
             file = files[index % len(files)]
-            if mark.verdict.outcome.value != ("pass" if "right_answers" in file.parts else "fail"):
+            is_right = file.parent == answers_in(answers_from, mark.exercise.id, "right")
+            if mark.verdict.outcome.value != ("pass" if is_right else "fail"):
                 raise LabBug(f"{file} got the wrong verdict: {mark.verdict.summary}")
     return 60 * size / elapsed_s
 

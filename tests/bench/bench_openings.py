@@ -10,6 +10,7 @@ import collections
 import sys
 from collections.abc import Iterator
 
+from tests.exercise_folders import folder_name
 from tests.judging import Judge
 from tests.view import openings
 from tests.view.openings import Opening
@@ -30,7 +31,7 @@ def rows(quick: bool = False, part: str = "") -> Iterator[dict]:
             opening = openings.classify(run)
             counts[opening] += 1
             if opening not in FITTING:
-                print(f"{path.parent.name}/{path.name} {opening.value}: {verdict.summary}", file=sys.stderr)
+                print(f"{folder_name(path)}/{path.name} {opening.value}: {verdict.summary}", file=sys.stderr)
     for opening in Opening:
         row = {"case": opening.value, "value": counts[opening], "unit": "answers"}
         yield row | {"goal": "none", "holds": not counts[opening]} if opening is Opening.UNRELATED else row

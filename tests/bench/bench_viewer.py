@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labsupport.view.run import recorder
-from tests.judging import TESTS
+from tests.exercise_folders import FOLDERS
 from tests.view import clicks
 
 MAX_CLICKS = 3
@@ -18,7 +18,7 @@ MIN_SHARE = 0.9
 
 def rows(quick: bool = False, part: str = "17") -> Iterator[dict]:
     """Yield the number of answers that need at most 0, 1, 2 and 3 clicks."""
-    paths = sorted((TESTS / "wrong_answers").glob(f"{part}*/*.py"))[:: 10 if quick else 1]
+    paths = sorted(FOLDERS.glob(f"{part}*/wrong/*.py"))[:: 10 if quick else 1]
     lengths = []
     for path in paths:
         if simulation := clicks.failing_simulation(path):

@@ -6,7 +6,7 @@ notebook does. No server is running beforehand, and there is no pause between th
 - The *first* check includes importing the check and starting its servers.
 - The *repeated* check is what a learner waits for after each edit. It runs every case again, but it may reuse whatever
   the process has kept, such as imported modules and running servers.
-- The *failing* check is the mean of `WRONG_ANSWERS` of the answers that `tests/checks/default_answers.txt` lists for
+- The *failing* check is the mean of `WRONG_ANSWERS` of the default answers that `expected.toml` lists for
   the exercise, evenly spaced, or the first one in a quick run. Its time includes rendering the result.
 
 Each row also gives the processor time of the whole machine, the time in which a server was starting, and the time in
@@ -42,7 +42,8 @@ from labsupport.environment import ROOT
 from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch
-from tests.bench.copies import RELEASE, against_release, compile_package, released_copy
+from tests.bench.copies import RELEASE, against_release, answers_in, compile_package, released_copy
+from tests.exercise_folders import FOLDERS
 from tests.judging import default_answers
 from tests.lessons.edited_solution import full_source
 
@@ -58,6 +59,7 @@ from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.notebooks import read
 from labsupport.lessons import catalogue
 from labsupport.services.lifecycle.base import Service
+from tests.exercise_folders import FOLDERS
 
 exercise = catalogue.find(sys.argv[1])
 lesson = catalogue.lesson(exercise.id[:2])
@@ -163,8 +165,10 @@ def summary(name: str, exercises: Sequence[Exercise], costs: dict[str, list[dict
 
 def wrong_answers(exercise: str, roots: Sequence[pathlib.Path], count: int) -> list[pathlib.Path]:
     """Return a sample of the listed wrong answers that all copies of the course have."""
-    listed = [path for path in default_answers() if path.parts[-3:-1] == ("wrong_answers", exercise)]
-    shared = [path for path in listed if all((root / path.relative_to(ROOT)).exists() for root in roots)]
+    listed = [path for path in default_answers() if path.parent == FOLDERS / exercise / "wrong"]
+    shared = [
+        path for path in listed if all((answers_in(root, exercise, "wrong") / path.name).exists() for root in roots)
+    ]
     return list(dict.fromkeys(shared[len(shared) * index // count] for index in range(count)))
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from platformdirs import user_cache_path
 
 from labsupport.environment import ROOT
+from tests.exercise_folders import FOLDERS
 
 RELEASE = "26eb0237"  # This is release 1.4.0.
 # Nothing should cost more than in the release. The margin is for the difference between two runs of the same commit.
@@ -20,6 +21,11 @@ def export(commit: str, folder: Path | str) -> None:
     """Write the files of `commit` into the existing `folder`."""
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, check=True, capture_output=True).stdout
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+
+
+def answers_in(root: Path, exercise_id: str, kind: str) -> Path:
+    """Return the folder of an exercise's "right" or "wrong" answers in this course, or in a copy of `RELEASE`."""
+    return FOLDERS / exercise_id / kind if root == ROOT else root / "tests" / f"{kind}_answers" / exercise_id
 
 
 def compile_package(root: Path) -> None:

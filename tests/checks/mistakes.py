@@ -1,9 +1,10 @@
 """The main safety mistakes of each protocol, as model-written edits to different right designs.
 
-`MISTAKES` maps an exercise and a mistake to the designs in tests/right_answers, each with its edits: an old string, its
-replacement, and so on. tests/wrong_answers has most of the same mistakes in the reference solution's design.
+`MISTAKES` maps an exercise and a mistake to the designs of right answers, each with its edits: an old string, its
+replacement, and so on. The wrong answers have most of the same mistakes in the reference solution's design.
 """
 
+from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import edited_source
 
 FLAGS = "11.1/sequential_with_flags"
@@ -246,4 +247,4 @@ MISTAKES = {
 def mistaken_source(exercise, mistake, design):
     """Return the code of a design with a mistake."""
     edits = MISTAKES[exercise, mistake][design]
-    return edited_source(f"right_answers/{design}.py", *zip(edits[::2], edits[1::2], strict=True))
+    return edited_source(answer_path("right", design), *zip(edits[::2], edits[1::2], strict=True))

@@ -1,6 +1,6 @@
 """Test the checks with model-written answers: a right one passes, and each mistake gets its diagnosis.
 
-The two tiers judge the answers that default_answers.txt lists, as a notebook does. The other stored answers are long
+The two tiers judge the default answers of each expected.toml, as a notebook does. The other stored answers are long
 tests, which judge as the grader does. Each sample of `test --all` has an answer for every diagnosis.
 tests/judging.py explains the file names.
 """
@@ -27,7 +27,8 @@ from labsupport.observe.child import Child
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.checks.proofs import PROOFS, assert_proved
+from tests.checks.proofs import assert_proved, stored_proofs
+from tests.exercise_folders import FOLDERS, folder_name
 from tests.judging import (
     TESTS,
     Judge,
@@ -48,6 +49,7 @@ judge = judging.judge
 observed = forwarding.observed
 # The tests of an exercise share a process, so test_climbing.py need not judge these answers a second time.
 CREDITS: dict[pathlib.Path, float] = {}
+PROOFS = stored_proofs()
 
 
 def pytest_generate_tests(metafunc):
@@ -59,7 +61,7 @@ def pytest_generate_tests(metafunc):
         return [] if path in listed else [pytest.mark.long]
 
     def diagnosis(path):
-        return [pytest.mark.covers(f"{path.parent.name} {misconception(path)}")] if misconception(path) else []
+        return [pytest.mark.covers(f"{folder_name(path)} {misconception(path)}")] if misconception(path) else []
 
     option = metafunc.config.option
     paths = answer_files() if option.all or option.changed or option.file_or_dir else listed
@@ -79,7 +81,7 @@ def pytest_generate_tests(metafunc):
 
 
 def verdict_on(path: pathlib.Path, judge: Judge, full: bool = False, exercise: Exercise | None = None) -> Verdict:
-    exercise = exercise or catalogue.find(path.parent.name)
+    exercise = exercise or catalogue.find(folder_name(path))
     return once_known(lambda: judge.verdict(exercise, stored_answer(exercise, path), seed=2, full=full))
 
 
@@ -93,7 +95,7 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, 
         assert not judging.demands_too_early(verdict, exercise), VerdictCard(verdict).text()
         for number in (number for number, witness in witnesses(exercise.id).items() if witness == path):
             assert judging.cites(verdict, exercise, number), VerdictCard(verdict).text()
-    if proof := PROOFS.get(f"{exercise.id}/{path.stem}"):
+    if proof := PROOFS.get(path):
         assert_proved(verdict, proof)
     if verdict.record:
         observed.assert_drawn(verdict.record)
@@ -117,21 +119,22 @@ def test_a_wrong_answer_whose_import_fails_does_not_count_as_rejected(name, sour
 
 
 def test_each_exercise_on_real_servers_has_a_proof_that_the_default_answers_assert():
-    first = {path.parent.name: path.stem for path in reversed(default_answers()) if misconception(path) is not None}
-    real = [name for name in first if "." in name and catalogue.find(name).needs_servers]
-    assert set(PROOFS) == {f"{name}/{first[name]}" for name in real}
+    wrong = [path for path in default_answers() if misconception(path) is not None]
+    real = {folder_name(path) for path in wrong if exercises_of(path)[0].needs_servers}
+    assert set(map(folder_name, PROOFS)) == real
+    assert set(PROOFS) <= set(wrong)
 
 
 @pytest.mark.parametrize(
     "path",
     [
-        pytest.param(path, id=f"{path.parent.name}-{path.stem}", marks=pytest.mark.xdist_group(path.parent.name))
-        for path in sorted(TESTS.glob("production_answers/*/*.py"))
+        pytest.param(path, id=f"{folder_name(path)}-{path.stem}", marks=pytest.mark.xdist_group(folder_name(path)))
+        for path in sorted(FOLDERS.glob("*/production/*.py"))
     ],
 )
 class TestAnAnswerThatIsUnfitForProduction:
     def test_fails_a_production_case(self, path, judge):
-        exercise = catalogue.find(path.parent.name)
+        exercise = catalogue.find(folder_name(path))
         titles = production_cases(exercise)
         verdict = once_known(lambda: judge.verdict(exercise, stored_answer(exercise, path), 2, only=titles))
         assert is_right(verdict, misconception(path)), VerdictCard(verdict).text()
@@ -182,7 +185,7 @@ def test_a_repeated_check_reuses_its_servers_and_finds_them_empty(monkeypatch, j
 def test_dies_at_sigterm_is_diagnosed_even_if_the_worker_exits_before_the_next_poll(monkeypatch, judge):
     terminate, waits = Child.terminate, []
     monkeypatch.setattr(Child, "terminate", lambda child, why: (terminate(child, why), waits.append(child.wait(1))))
-    verdict = verdict_on(TESTS / "wrong_answers" / "12.1" / "dies_at_sigterm.py", judge)
+    verdict = verdict_on(TESTS / "exercises" / "12.1" / "wrong" / "dies_at_sigterm.py", judge)
     assert waits
     assert verdict.misconception == "dies_at_sigterm", VerdictCard(verdict).text()
 
@@ -192,7 +195,7 @@ def test_a_worker_that_is_still_in_its_callback_does_not_count_as_idle(monkeypat
     """The computation stands for a wait for the processor, between the acknowledgement and the look at the flag."""
     monkeypatch.setattr("labsupport.checks.stage.REACTION_CPU_S", 5.0)
     exercise = catalogue.find("12.1")
-    source = full_source(TESTS / "wrong_answers" / "12.1" / "ignores_sigterm.py")
+    source = full_source(TESTS / "exercises" / "12.1" / "wrong" / "ignores_sigterm.py")
     delay = f"if method.delivery_tag == {BACKLOG}: sum(range(3 * 10**7))"
     slow = source.replace("if stopping:", f"{delay}\n        if stopping:")
     assert slow != source
@@ -202,7 +205,9 @@ def test_a_worker_that_is_still_in_its_callback_does_not_count_as_idle(monkeypat
 
 @pytest.mark.xdist_group("09.3")
 def test_a_missed_deletion_is_diagnosed_even_if_it_occurs_before_the_case_that_provokes_it(judge):
-    verdict = verdict_on(TESTS / "wrong_answers" / "09.3" / "waits_for_who_is_gone-slow_to_set_its_watch.py", judge)
+    verdict = verdict_on(
+        TESTS / "exercises" / "09.3" / "wrong" / "waits_for_who_is_gone-slow_to_set_its_watch.py", judge
+    )
     assert is_right(verdict, "waits_for_who_is_gone"), VerdictCard(verdict).text()
 
 
@@ -214,7 +219,7 @@ def test_an_early_redelivery_on_a_busy_machine_does_not_fail_a_right_answer(monk
         give_back(streams, delivery, after_s and next(delays_s, after_s))
 
     monkeypatch.setattr(Streams, "give_back", too_early)
-    verdict = verdict_on(TESTS / "right_answers" / "04.3" / "context_manager_and_receipts.py", judge)
+    verdict = verdict_on(TESTS / "exercises" / "04.3" / "right" / "context_manager_and_receipts.py", judge)
     assert not list(delays_s)
     assert is_right(verdict, None), VerdictCard(verdict).text()
 
@@ -237,7 +242,7 @@ def test_a_client_that_is_stalled_for_longer_than_the_outage_still_experiences_i
         restart_server(stage, client)
 
     monkeypatch.setattr(labels.Labels, "restart_server", stall_the_client_when_the_server_is_killed)
-    path = TESTS / "wrong_answers" / "12.3" / "takes_silence_for_failure-impatient_reconnect.py"
+    path = TESTS / "exercises" / "12.3" / "wrong" / "takes_silence_for_failure-impatient_reconnect.py"
     verdict = verdict_on(path, judge)
     assert stalled
     assert is_right(verdict, "takes_silence_for_failure"), VerdictCard(verdict).text()
@@ -256,6 +261,6 @@ def test_a_stalled_job_server_is_not_blamed_on_a_worker_that_the_case_crashed(mo
 
     monkeypatch.setattr(labels.Labels, "wait_until_queued", disturb_the_server)
     exercise = catalogue.find("12.3")
-    answer = stored_answer(exercise, TESTS / "right_answers" / "12.3" / "verdict_and_queue.py")
+    answer = stored_answer(exercise, TESTS / "exercises" / "12.3" / "right" / "verdict_and_queue.py")
     verdict = judge.verdict(exercise, answer, seed=2, only=["the job server restarts while a label is queued"])
     assert verdict.outcome is outcome, VerdictCard(verdict).text()

@@ -17,6 +17,7 @@ from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_diagnoses import faulty_source
 from tests.checks.test_quotations import cells_of
+from tests.exercise_folders import answer_path
 
 judge = judging.judge
 
@@ -45,7 +46,7 @@ def card_for(judge, exercise_id, source):
 @pytest.mark.long
 @pytest.mark.parametrize("name", CARDS)
 def test_a_card_blames_the_mistake(name, judge):
-    source = judging.full_source(judging.TESTS / "wrong_answers" / f"{name}.py")
+    source = judging.full_source(answer_path("wrong", name))
     text = card_for(judge, name.partition("/")[0], source)
     assert [pattern for pattern in CARDS[name] if not re.search(pattern, text)] == [], text
 

@@ -13,6 +13,7 @@ from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_diagnoses import faulty_source
+from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
 
 judge = judging.judge
@@ -84,7 +85,7 @@ IN_CI = {"02.3-refused_but_applied", "04.2-replies_with_str"}
 def stored_verdict(stored, judge, tmp_path):
     exercise = catalogue.find(stored.partition("/")[0])
     path = tmp_path / "answer.py"
-    path.write_text(full_source(judging.TESTS / "wrong_answers" / f"{stored}.py"), "utf-8")
+    path.write_text(full_source(answer_path("wrong", stored)), "utf-8")
     return once_known(lambda: judge.verdict(exercise, Answer.from_file(exercise.takes, path), seed=1))
 
 

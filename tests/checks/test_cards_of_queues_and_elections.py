@@ -20,8 +20,8 @@ CONFIRM_ANOTHER_CHANNEL = f"""{RECONNECT}\
                 try: channel.connection.channel().confirm_delivery()
                 except pika.exceptions.AMQPError: pass
 """
-UNSURE = "wrong_answers/06.2/no_confirms-unsure_after_reconnect.py"
-RETRYING = "base_answers/12.2/1.py"
+UNSURE = "exercises/06.2/wrong/no_confirms-unsure_after_reconnect.py"
+RETRYING = "exercises/12.2/base/1.py"
 CONFIRM = "    channel.confirm_delivery()\n"
 SECOND_CONNECTION = [
     (CONFIRM, "    publisher = pika.BlockingConnection(pika.URLParameters(rabbit_url)).channel()\n"),
@@ -46,7 +46,7 @@ def verdict_on(judge, tmp_path):
     [
         (UNSURE, [], "no_confirms", 3),
         (UNSURE, [(RECONNECT, CONFIRM_ANOTHER_CHANNEL)], "", 3),
-        ("wrong_answers/06.2/unnamed-second_try_in_memory.py", [], "", 4),
+        ("exercises/06.2/wrong/unnamed-second_try_in_memory.py", [], "", 4),
     ],
     ids=["no confirms", "confirms on another channel", "not persistent"],
 )
@@ -73,7 +73,7 @@ def test_the_card_of_a_lost_copy_says_whether_confirms_were_missing(replacements
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("stored", "has_entry"),
-    [("production_answers/12.1/trusts_field_types.py", False), ("wrong_answers/12.1/not_idempotent.py", True)],
+    [("exercises/12.1/production/trusts_field_types.py", False), ("exercises/12.1/wrong/not_idempotent.py", True)],
 )
 def test_a_card_shows_the_ledgers_entry_only_for_a_valid_job(stored, has_entry):
     exercise = catalogue.find("12.1")
@@ -98,5 +98,5 @@ def test_the_first_hints_of_the_election_cover_a_timeout_without_heartbeats():
 
 @pytest.mark.long
 def test_a_card_shows_a_deleted_leader_key_as_none(verdict_on):
-    verdict = verdict_on("09.2", edited_source("wrong_answers/09.2/gives_up_a_foreign_place.py"))
+    verdict = verdict_on("09.2", edited_source("exercises/09.2/wrong/gives_up_a_foreign_place.py"))
     assert any(line.startswith("etcd: leader is None, ") for line in verdict.evidence), VerdictCard(verdict).text()

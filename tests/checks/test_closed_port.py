@@ -20,7 +20,9 @@ judge = judging.judge
 
 @pytest.mark.xdist_group("03.3")
 @pytest.mark.skipif(sys.platform != "linux", reason="IP_MINTTL needs Linux")
-@pytest.mark.parametrize("name", ["right_answers/03.3/watchdog_timer.py", "wrong_answers/03.3/first_failure_sticks.py"])
+@pytest.mark.parametrize(
+    "name", ["exercises/03.3/right/watchdog_timer.py", "exercises/03.3/wrong/first_failure_sticks.py"]
+)
 def test_a_port_that_ignores_connections_until_its_server_starts(monkeypatch, judge, name):
     listeners = []
 

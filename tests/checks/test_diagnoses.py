@@ -34,7 +34,7 @@ def faulty_source(row, design):
 def cases():
     for row in LOOK_ALIKES:
         marks = [pytest.mark.xdist_group(row.exercise), *[pytest.mark.long] * (not row.is_quick)]
-        designs = sorted(judging.TESTS.glob(f"right_answers/{row.exercise}/*.py"))
+        designs = sorted(judging.TESTS.glob(f"exercises/{row.exercise}/right/*.py"))
         for design in designs if isinstance(row.fault, str) else [None]:
             name = f"{row.exercise}-{row.resembles}-{design.stem if design else 'reference'}"
             yield pytest.param(row, design, id=name, marks=marks)

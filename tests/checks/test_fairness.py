@@ -14,6 +14,7 @@ from labsupport.sim.scripted import ScriptedWorld
 from tests.checks import mistakes
 from tests.checks.direct import failure_of, trials
 from tests.checks.mistakes import MISTAKES, mistaken_source
+from tests.exercise_folders import answer_path
 from tests.judging import TESTS, stored_answer
 from tests.lessons.edited_solution import edited_source
 
@@ -37,7 +38,7 @@ def test_a_safety_mistake_fails_in_every_design_and_with_every_seed(exercise, mi
 
 def test_every_edit_of_the_matrix_applies():
     for cell in MATRIX:
-        assert mistaken_source(*cell) != edited_source(f"right_answers/{cell[2]}.py")
+        assert mistaken_source(*cell) != edited_source(answer_path("right", cell[2]))
 
 
 @pytest.mark.parametrize(
@@ -70,18 +71,18 @@ def test_every_edit_of_the_matrix_applies():
 )
 def test_a_directed_case_tells_an_unusual_design_from_its_mistake(exercise, mistake, design, case, words):
     assert words in first_failure(exercise, mistaken_source(exercise, mistake, design), case).summary
-    assert not first_failure(exercise, edited_source(f"right_answers/{design}.py"), case)
+    assert not first_failure(exercise, edited_source(answer_path("right", design)), case)
 
 
 def test_the_paxos_invariants_follow_messages_with_further_fields():
-    source = edited_source(f"right_answers/{mistakes.FLAGS}.py", ("if message.ballot < self.promised:", "if False:"))
+    source = edited_source(answer_path("right", mistakes.FLAGS), ("if message.ballot < self.promised:", "if False:"))
     failures = filter(None, (failure_of(trial) for trial in trials("11.1", source, 1) if trial.title == SEARCH_CASE))
     assert any("although it had promised" in failure.summary for failure in failures)
 
 
 def test_the_paxos_invariants_do_not_take_a_first_refusal_for_consent():
     source = edited_source(
-        f"right_answers/{mistakes.FLAGS}.py",
+        answer_path("right", mistakes.FLAGS),
         ("ctx.save(round=ballot[0])", "self.promised = ballot\n            ctx.save(acceptor=[ballot, self.accepted])"),
         ("False, self.promised[0])", "False, 0)"),
         ("True, self.promised[0])", "True, 0)"),
@@ -93,7 +94,7 @@ def test_the_paxos_invariants_do_not_take_a_first_refusal_for_consent():
 
 
 def test_a_request_provokes_the_recovery_of_a_lazy_store():
-    runs = trials("18.4", edited_source(f"right_answers/{mistakes.PUSH}.py"), 1)
+    runs = trials("18.4", edited_source(answer_path("right", mistakes.PUSH)), 1)
     trial = next(trial for trial in runs if "start to recover" in trial.title)
     assert not failure_of(trial)
     assert trial.has_reached_goals
@@ -124,11 +125,11 @@ def test_a_diagnosed_mistake_cites_its_own_requirement():
 
 
 def test_a_snapshot_may_have_several_chunks():
-    assert not first_failure("17.5", edited_source(f"right_answers/{mistakes.RAFT_CHUNKS}.py"), "nothing but Install")
+    assert not first_failure("17.5", edited_source(answer_path("right", mistakes.RAFT_CHUNKS)), "nothing but Install")
 
 
 def test_read_index_fails_with_the_restriction_of_the_statement():
-    failure = first_failure("10.5", edited_source("wrong_answers/10.5/unnamed-read_index.py"), "a partitioned leader")
+    failure = first_failure("10.5", edited_source("exercises/10.5/wrong/unnamed-read_index.py"), "a partitioned leader")
     assert "Define no messages of your own" in failure.summary
     assert "ScriptedPeer" not in failure.summary
     assert failure.fields["events"]
@@ -148,7 +149,7 @@ def test_a_lost_append_is_reported_with_its_requirement_and_servers():
 def test_a_case_whose_situation_never_arises_is_not_applicable(interactive):
     exercise = catalogue.find("15.1")
     expected = {"all items are free": "passed", "an abort overtakes its Prepare": "not applicable"}
-    answer = stored_answer(exercise, TESTS / "right_answers/15.1/decision_only_on_inquiry.py")
+    answer = stored_answer(exercise, TESTS / "exercises/15.1/right/decision_only_on_inquiry.py")
     verdict = run_check(exercise, answer, seed=1, interactive=interactive, only=list(expected))
     assert verdict
     assert dict(verdict.situations) == expected
@@ -158,7 +159,7 @@ def test_a_case_whose_situation_never_arises_is_not_applicable(interactive):
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_a_rare_duel_of_proposers_costs_no_points(seed):
     assert not first_failure(
-        "11.1", edited_source(f"right_answers/{mistakes.FLAGS}.py"), SEARCH_CASE, seed, factor=RUNS_FACTOR
+        "11.1", edited_source(answer_path("right", mistakes.FLAGS)), SEARCH_CASE, seed, factor=RUNS_FACTOR
     )
 
 

@@ -6,6 +6,7 @@ import collections
 import pytest
 
 from tests import misconceptions_page
+from tests.exercise_folders import folder_name
 from tests.judging import answer_files
 from tests.lessons.edited_solution import full_source
 
@@ -27,5 +28,5 @@ def code_of(path):
 def test_no_two_answers_to_an_exercise_have_the_same_code():
     by_code = collections.defaultdict(list)
     for path in answer_files():
-        by_code[path.parent.name, code_of(path)].append(f"{path.parent.name}/{path.name}")
+        by_code[folder_name(path), code_of(path)].append(f"{folder_name(path)}/{path.name}")
     assert [names for names in by_code.values() if len(names) > 1] == []

@@ -117,7 +117,7 @@ def test_the_name_and_the_stage_select_the_bullet(exercise_id, key, stage, words
 @pytest.mark.parametrize(("name", "words"), [("only_grows", "negative deltas"), ("sends_once", "end of a partition")])
 def test_a_check_quotes_the_bullet_of_its_failing_stage(name, words):
     exercise = catalogue.find("07.4")
-    answer = stored_answer(exercise, TESTS / "wrong_answers" / "07.4" / f"{name}.py")
+    answer = stored_answer(exercise, TESTS / "exercises" / "07.4" / "wrong" / f"{name}.py")
     assert words in run_check(exercise, answer, seed=2).requirement
 
 

@@ -12,7 +12,7 @@ import pytest
 from labsupport.checks.run import Run, _broken_requirement, case_requirements
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from tests.judging import TESTS, answer_files, demands_too_early, witnesses
+from tests.judging import answer_files, demands_too_early, witnesses
 
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 pytestmark = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)
@@ -39,7 +39,6 @@ def test_an_exception_in_any_case_cites_a_sentence_that_the_learner_has_reached(
 
 def test_every_requirement_has_a_wrong_answer(exercise):
     answers = witnesses(exercise.id)
-    assert list(answers) == sorted({one.number for one in exercise.requirements})
-    assert set(answers.values()) <= {
-        path for path in answer_files(exercise.id) if TESTS / "wrong_answers" in path.parents
-    }
+    advice = f"list each number under [requirements] in tests/exercises/{exercise.id}/expected.toml"
+    assert list(answers) == sorted({one.number for one in exercise.requirements}), advice
+    assert set(answers.values()) <= {path for path in answer_files(exercise.id) if path.parent.name == "wrong"}

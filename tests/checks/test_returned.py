@@ -162,7 +162,7 @@ def test_the_check_compares_json_and_shows_python():
 @pytest.mark.long
 def test_a_returned_event_that_exceeds_the_clients_limit_is_named(judge):
     exercise = catalogue.find("05.1")
-    right = (judging.TESTS / "right_answers" / "05.1" / "strike_out_failures.py").read_text()
+    right = (judging.TESTS / "exercises" / "05.1" / "right" / "strike_out_failures.py").read_text()
     answer = answer_with(
         exercise, right.replace("KafkaException:\n            failed.add(number)", "KafkaException: pass")
     )
@@ -177,7 +177,7 @@ def test_a_quote_hides_a_password_among_settings():
 
 def test_a_clock_that_a_later_write_changes_is_rejected(judge):
     exercise = catalogue.find("07.3")
-    right = (judging.TESTS / "right_answers" / "07.3" / "compares_each_writer.py").read_text()
+    right = (judging.TESTS / "exercises" / "07.3" / "right" / "compares_each_writer.py").read_text()
     shared = right.replace("value):\n    clock = {}", "value, clock={}):\n    clock.clear()")
     verdict = once_known(lambda: judge.verdict(exercise, answer_with(exercise, shared), seed=1))
     assert verdict.outcome is Outcome.FAIL and not verdict.stages[0].is_done

@@ -11,6 +11,7 @@ from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.own_exercises import once_known
+from tests.exercise_folders import FOLDERS, folder_name
 from tests.lessons.edited_solution import full_source
 
 judge = judging.judge
@@ -76,7 +77,7 @@ class Rewriter(ast.NodeTransformer):
 
 def chosen_answer(exercise_id, kind):
     """Return a stored answer that the rewriter changes, preferably one whose behavior depends on the time."""
-    paths = sorted(judging.TESTS.glob(f"{kind}_answers/{exercise_id}/*.py"))
+    paths = sorted(FOLDERS.glob(f"{exercise_id}/{kind}/*.py"))
     random.Random(f"{SEED}/{exercise_id}").shuffle(paths)
     patterns = (READS_THE_CLOCK, IS_REWRITTEN)
     return next((path for pattern in patterns for path in paths if pattern.search(full_source(path))), None)
@@ -100,7 +101,7 @@ def chosen_answer(exercise_id, kind):
     ],
 )
 def test_a_rewritten_answer_keeps_its_verdict(path, judge):
-    exercise = catalogue.find(path.parent.name)
+    exercise = catalogue.find(folder_name(path))
     original = full_source(path)
     source = Rewriter(f"{SEED}/{path.name}").rewrite(original)
     assert not source.endswith(ast.unparse(ast.parse(original)))

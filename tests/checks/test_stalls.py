@@ -26,6 +26,7 @@ from labsupport.observe.wiretap import Wiretap
 from labsupport.view.cards import VerdictCard
 from tests import judging
 from tests.checks.test_answers import verdict_on
+from tests.exercise_folders import answer_path
 from tests.judging import TESTS, Judge, stored_answer
 from tests.lessons.edited_solution import full_source
 
@@ -66,7 +67,7 @@ def test_a_call_that_times_out_during_a_stall_does_not_fail_a_right_caller(monke
         return passes(stage, text, *arguments, **options)
 
     monkeypatch.setattr(caller.CallerStage, "passes", stall_before_the_reply)
-    verdict = verdict_of_case(judge, "right_answers/03.3/watchdog_timer.py", "a reply that arrives after the timeout")
+    verdict = verdict_of_case(judge, "exercises/03.3/right/watchdog_timer.py", "a reply that arrives after the timeout")
     assert not stalls
     assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
 
@@ -91,7 +92,9 @@ def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_candidate(m
         must_be_sole_leader(stage, candidate, **options)
 
     monkeypatch.setattr(line.ElectionQueueCheck, "must_be_sole_leader", stall_first)
-    verdict = verdict_of_case(judge, "right_answers/09.3/state_listener.py", "four candidates join, one after another")
+    verdict = verdict_of_case(
+        judge, "exercises/09.3/right/state_listener.py", "four candidates join, one after another"
+    )
     assert verdict.outcome is Outcome.UNKNOWN, VerdictCard(verdict).text()
     assert "busy" in verdict.summary
 
@@ -107,7 +110,7 @@ def test_a_session_that_expires_during_a_stall_does_not_fail_a_right_consumer(mo
         stall(stage.worker.pid, stalls.pop())
 
     monkeypatch.setattr(consumer.Applying, "start_over", start_and_stall)
-    verdict = verdict_of_case(judge, "right_answers/05.2/commits_each_job.py", case.situation)
+    verdict = verdict_of_case(judge, "exercises/05.2/right/commits_each_job.py", case.situation)
     assert not stalls
     assert verdict.outcome is not Outcome.FAIL, VerdictCard(verdict).text()
     assert verdict or "busy" in verdict.summary
@@ -139,7 +142,7 @@ def test_a_timeout_that_expires_during_a_stall_before_the_request_does_not_fail_
         return call
 
     monkeypatch.setattr(workers.Jobs, "_ask", stall_every_short_call)
-    verdict = verdict_on(TESTS / "right_answers" / "04.2" / "deadline_covers_the_subscription.py", judge)
+    verdict = verdict_on(TESTS / "exercises" / "04.2" / "right" / "deadline_covers_the_subscription.py", judge)
     assert stalls
     assert verdict, VerdictCard(verdict).text()
 
@@ -168,7 +171,7 @@ def test_a_call_that_gave_up_is_diagnosed_although_its_result_arrives_late(
         return late
 
     monkeypatch.setattr(NatsDrivers, "order", order_with_a_late_result)
-    verdict = verdict_on(TESTS / "wrong_answers" / "04.2" / f"{name}.py", judge, full=timeout_s == workers.HOUR_S)
+    verdict = verdict_on(TESTS / "exercises" / "04.2" / "wrong" / f"{name}.py", judge, full=timeout_s == workers.HOUR_S)
     assert delayed
     assert verdict.misconception == "ignores_the_timeout" and summary in verdict.summary, VerdictCard(verdict).text()
 
@@ -185,7 +188,7 @@ def test_a_repeated_request_is_counted_although_the_result_overtakes_it(monkeypa
         return is_known
 
     stalls = stall_the_wire(monkeypatch, workers.SHORT_TIMEOUT_S, at=is_repeated)
-    verdict = verdict_on(TESTS / "wrong_answers" / "04.2" / "asks_again.py", judge)
+    verdict = verdict_on(TESTS / "exercises" / "04.2" / "wrong" / "asks_again.py", judge)
     assert not stalls
     assert verdict.misconception == "asks_again", VerdictCard(verdict).text()
 
@@ -232,7 +235,7 @@ def test_a_mistake_is_diagnosed_although_the_reports_of_its_process_arrive_late(
             return lines
 
     monkeypatch.setattr(inflow, "Lines", LateLines)
-    path = TESTS / "wrong_answers" / f"{name}.py"
+    path = answer_path("wrong", name)
     verdict = verdict_on(path, judge, full=full)
     assert delays
     assert judging.is_right(verdict, judging.misconception(path)), VerdictCard(verdict).text()

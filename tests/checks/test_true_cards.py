@@ -13,7 +13,7 @@ judge = judging.judge
 
 def verdict_on(judge, exercise_id, name):
     exercise = catalogue.find(exercise_id)
-    path = judging.TESTS / "wrong_answers" / exercise_id / f"{name}.py"
+    path = judging.TESTS / "exercises" / exercise_id / "wrong" / f"{name}.py"
     return once_known(lambda: judge.verdict(exercise, judging.stored_answer(exercise, path), seed=2, full=False))
 
 

@@ -70,7 +70,7 @@ def test_right_answers_get_full_marks(autograder):
 
 
 def test_the_output_explains_a_wrong_answers_misconception_and_reports_a_blank_answer(autograder):
-    wrong = ROOT / "tests" / "wrong_answers" / "00.1" / "answers_twice.py"
+    wrong = ROOT / "tests" / "exercises" / "00.1" / "wrong" / "answers_twice.py"
     told = handed_in(autograder, with_answer("00.1", wrong))
     assert told["score"] == 0 and [test["status"] for test in told["tests"]] == ["failed", "failed"]
     assert LESSON.exercises[0].misconceptions["answers_twice"] in told["tests"][0]["output"]

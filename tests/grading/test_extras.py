@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pathlib
-
 import pytest
 
 from labsupport.checks.answer import Answer
@@ -16,12 +14,11 @@ from labsupport.lessons.l03_thrift.checks import thrift_calls
 from labsupport.node.verdict import Outcome
 from labsupport.services.install import pins
 from labsupport.view.cards import VerdictCard
-
-RIGHT = pathlib.Path(__file__).resolve().parents[1] / "right_answers"
+from tests.exercise_folders import FOLDERS
 
 
 def answer_to(exercise: Exercise) -> Answer:
-    return Answer.from_file(exercise.takes, next((RIGHT / exercise.id).glob("*.py")))
+    return Answer.from_file(exercise.takes, next((FOLDERS / exercise.id / "right").glob("*.py")))
 
 
 def test_an_exercise_that_needs_an_extra_is_graded_inside_the_sandbox():

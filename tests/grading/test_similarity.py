@@ -115,7 +115,7 @@ def without_given_code(source, pristine):
 
 @pytest.mark.parametrize("exercise", [one.id for lesson in catalogue.lessons() for one in lesson.exercises])
 def test_independently_written_right_answers_are_not_reported_as_similar(exercise):
-    folder = pathlib.Path(__file__).parents[1] / "right_answers" / exercise
+    folder = pathlib.Path(__file__).parents[1] / "exercises" / exercise / "right"
     pristine = Pristine.of(catalogue.lesson(exercise[:2]))
     answers = {path.stem: without_given_code(full_source(path), pristine) for path in folder.glob("*.py")}
     groups = found(pristine, exercise, **answers)

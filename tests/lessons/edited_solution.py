@@ -30,13 +30,13 @@ def edited_source(base, *replacements):
     return _replaced(base, (TESTS / base).read_text("utf-8"), replacements)
 
 
-def full_source(path):
+def full_source(path, tests=TESTS):
     """Return the code that a stored answer runs, with the replacements of `edited_answer` applied."""
     source = path.read_text("utf-8")
     if "\nedited_answer(" not in source:
         return source
     base, *replacements = map(ast.literal_eval, ast.parse(source).body[-1].value.args[1:])
-    return edited_source(base, *replacements)
+    return edited_source(tests / base, *replacements)
 
 
 def _replaced(origin, source, replacements):

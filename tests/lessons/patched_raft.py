@@ -3,7 +3,7 @@
 import linecache
 import pathlib
 
-RIGHT_ANSWERS = pathlib.Path(__file__).resolve().parents[1] / "right_answers" / "17"
+RIGHT_ANSWERS = pathlib.Path(__file__).resolve().parents[1] / "exercises" / "17" / "right"
 
 
 def patched(name, *replacements):

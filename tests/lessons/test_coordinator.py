@@ -45,6 +45,6 @@ def test_a_worker_whose_requests_are_all_lost_may_keep_asking(released_solution)
 
 
 def test_a_coordinator_that_ignores_a_restarted_worker_is_rejected():
-    answer = runpy.run_path(str(TESTS / "wrong_answers" / "13.2" / "unnamed-leave_only_once.py"))
+    answer = runpy.run_path(str(TESTS / "exercises" / "13.2" / "wrong" / "unnamed-leave_only_once.py"))
     world = Coordinating.replay({"Coordinator": answer["Coordinator"]}, LEAVE_CASE, seed=1)
     assert "w1 kept asking for a task" in world.violation.sentence

@@ -12,13 +12,14 @@ from labsupport.lessons.l17_raft_project.checks import citations
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
 from tests.checks.direct import failure_of, trials
-from tests.judging import TESTS
+from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
 
 PROBING_CASES = {"17": "random crashes and network faults", "18": "while the nodes that they do not need stay down"}
 # This model-written server is correct while nothing restarts, which is all that 17.2 requires.
 RECOGNIZES_OWN_ENTRIES = """
 from tests.lessons.raft_reference import Reference
+from tests.exercise_folders import answer_path
 
 class RaftNode(Reference):
     def on_start(self, ctx):
@@ -47,7 +48,7 @@ class RaftNode(Reference):
 )
 def test_a_promise_that_a_later_feature_breaks_is_cited(answer, citation):
     exercise = catalogue.find(answer[:4])
-    source = full_source(TESTS / "wrong_answers" / f"{answer}.py")
+    source = full_source(answer_path("wrong", answer))
     (trial,) = [run for run in trials(exercise.id, source, 2, factor=1) if PROBING_CASES[answer[:2]] in run.title]
     assert exercise.cite(failure_of(trial).fields["requirement"]).endswith(citation)
 
@@ -56,7 +57,7 @@ def test_a_promise_that_a_later_feature_breaks_is_cited(answer, citation):
     "answer", ["17.4/applies_retry", "17.4/sessions_not_replicated", "17.5/sessions_not_in_snapshot"]
 )
 def test_membership_changes_do_not_require_sessions(answer):
-    source = full_source(TESTS / "wrong_answers" / f"{answer}.py")
+    source = full_source(answer_path("wrong", answer))
     (trial,) = [run for run in trials("17.6", source, 2, factor=1) if PROBING_CASES["17"] in run.title]
     assert failure_of(trial) is None
 

@@ -194,6 +194,6 @@ def test_the_duplicate_filter_rejects_an_id_that_it_has_forgotten():
 
 def test_a_leader_may_append_while_the_request_that_deposes_it_is_in_transit():
     """With this seed, the timer of a batch of reads fires just before a request that fails the consistency check."""
-    answer = TESTS / "right_answers" / "10.5" / "batched_reads.py"
+    answer = TESTS / "exercises" / "10.5" / "right" / "batched_reads.py"
     world = replay("10.5", answer, case="a node is compared with the rules during a random conversation", seed=775419)
     assert world.violation is None

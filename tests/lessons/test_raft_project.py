@@ -28,7 +28,7 @@ from tests.lessons.edited_solution import full_source
 from tests.lessons.raft_reference import SOURCE, Reference
 
 MILESTONES = catalogue.lesson("17").exercises
-FOUND_ONLY_AT_RANDOM = TESTS / "wrong_answers" / "17.3" / "unnamed-truncates-when-reordered.py"
+FOUND_ONLY_AT_RANDOM = TESTS / "exercises" / "17.3" / "wrong" / "unnamed-truncates-when-reordered.py"
 
 
 def verdict_on(exercise, path):
@@ -78,7 +78,7 @@ def test_the_contract_explains_a_wrong_argument(mistake, explanation):
 
 
 def test_an_answer_that_stops_at_a_milestone_passes_the_earlier_ones_and_fails_the_next():
-    path = TESTS / "right_answers" / "17.3" / "through_persistence.py"
+    path = TESTS / "exercises" / "17.3" / "right" / "through_persistence.py"
     outcomes = [verdict_on(exercise, path).outcome for exercise in MILESTONES[:4]]
     assert outcomes == [Outcome.PASS, Outcome.PASS, Outcome.PASS, Outcome.FAIL]
 
@@ -89,7 +89,7 @@ def test_the_starter_code_counts_as_not_started():
 
 
 def test_the_checks_run_without_child_processes_as_in_the_browser():
-    wrong = full_source(TESTS / "wrong_answers" / "17.4" / "applies_retry.py")
+    wrong = full_source(TESTS / "exercises" / "17.4" / "wrong" / "applies_retry.py")
     answers = [InProcessAnswer(["RaftNode"], "source", source.encode()) for source in (SOURCE, wrong)]
     verdicts = [run_check(MILESTONES[3], answer, seed=1, interactive=True) for answer in answers]
     assert [(verdict.outcome, verdict.misconception) for verdict in verdicts] == [
@@ -182,7 +182,7 @@ def test_the_stored_scores_are_those_of_the_reference_solution():
 
 
 def test_the_score_card_shows_the_gain_and_the_cost_of_batching():
-    batching = runpy.run_path(str(TESTS / "right_answers" / "17" / "async_batching.py"))["RaftNode"]
+    batching = runpy.run_path(str(TESTS / "exercises" / "17" / "right" / "async_batching.py"))["RaftNode"]
     rows = {label: (float(yours), float(reference)) for label, yours, reference in scores.score_card(batching).rows}
     yours, reference = rows["messages per write, 16 at a time"]
     assert yours < reference / 4

@@ -25,7 +25,7 @@ from tests.judging import TESTS, answer_files, stored_answer
 
 ROLES = ("Controller", "Server", "Agent", "Router")
 MILESTONES = catalogue.lesson("18").exercises
-reference = importlib.import_module("tests.right_answers.18.ordered_locks")
+reference = importlib.import_module("tests.exercises.18.right.ordered_locks")
 
 
 class KeyValueServer(GroupMember, SuppliedRaft):
@@ -66,7 +66,7 @@ def test_the_supplied_raft_explains_that_it_has_no_sessions():
 @pytest.mark.long
 @pytest.mark.parametrize("exercise", MILESTONES, ids=lambda exercise: exercise.id)
 def test_the_store_passes_on_a_raft_from_lesson_17(exercise):
-    raft = importlib.import_module("tests.right_answers.17.pre_vote_read_index").RaftNode
+    raft = importlib.import_module("tests.exercises.17.right.pre_vote_read_index").RaftNode
 
     class Controller(GroupMember, raft):
         def create_state_machine(self, group):
@@ -223,7 +223,7 @@ def test_a_random_failure_is_shrunk_and_replay_reproduces_it(monkeypatch):
         if method != "random_faults":
             monkeypatch.delattr(MigrationCheck, method)
     exercise = catalogue.find("18.3")
-    path = TESTS / "wrong_answers" / "18.3" / "data_left_behind.py"
+    path = TESTS / "exercises" / "18.3" / "wrong" / "data_left_behind.py"
     verdict = run_check(exercise, stored_answer(exercise, path), seed=1)
     original, shrunk = map(int, re.search(r"from (\d+) steps to (\d+)", verdict.evidence[-1]).groups())
     assert original == 42 and shrunk <= 5

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-import pathlib
 import random
 
 import pytest
@@ -17,8 +16,8 @@ from labsupport.lessons.l01_why_distributed.checks.broadcast import Broadcasts
 from labsupport.lessons.l01_why_distributed.checks.failure_detector import Detection
 from labsupport.lessons.l01_why_distributed.checks.unique_ids import COLLISION_FREE_SEED, MANY_REQUEST_TIMES, Ids
 from labsupport.lessons.l07_key_value.checks.register import RegisterCheck
+from tests.exercise_folders import answer_path
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
 RUNS = {
     "00.1/from_a_coroutine": (Echoes, "two nodes ask many questions at once"),
     "00.2/a_set_of_answered": (Pinging, "messages get lost, and some come twice"),
@@ -32,26 +31,26 @@ RUNS = {
 }
 
 
-def answer(path: str) -> dict[str, type[Node]]:
+def answer(kind: str, path: str) -> dict[str, type[Node]]:
     """The class of an answer file, as `replay` takes it."""
-    spec = importlib.util.spec_from_file_location(path.rpartition("/")[2], TESTS / f"{path}.py")
+    spec = importlib.util.spec_from_file_location(path.rpartition("/")[2], answer_path(kind, path))
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
-    (name,) = catalogue.find(path.split("/")[1]).takes
+    (name,) = catalogue.find(path.split("/")[0]).takes
     return {name: getattr(module, name)}
 
 
 @pytest.mark.parametrize("file", RUNS)
 def test_a_situation_is_the_same_run_for_the_same_seed(file):
     trial, title = RUNS[file]
-    kinds = answer(f"right_answers/{file}")
+    kinds = answer("right", file)
     first, again, other = (trial.replay(kinds, title, seed) for seed in (7, 7, 8))
     assert first.trace.digest() == again.trace.digest() != other.trace.digest()
     assert first.violation is None
 
 
 def test_a_run_that_went_wrong_says_so_when_it_is_seen_again():
-    world = Broadcasts.replay(answer("wrong_answers/01.3/sends_once"), "a message gets lost, and so does one of two", 1)
+    world = Broadcasts.replay(answer("wrong", "01.3/sends_once"), "a message gets lost, and so does one of two", 1)
     assert str(world.violation).startswith("sends_once: n2 did not have") and world.trace.of_kind("lose")
 
 

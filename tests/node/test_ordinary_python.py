@@ -159,7 +159,7 @@ def test_a_refactored_answer_produces_the_same_run(run_cell, number, seed):
 
 
 def right_answer(number):
-    return (TESTS / "right_answers" / number / f"{ANSWERS[number]}.py").read_text("utf-8")
+    return (TESTS / "exercises" / number / "right" / f"{ANSWERS[number]}.py").read_text("utf-8")
 
 
 @pytest.mark.parametrize(

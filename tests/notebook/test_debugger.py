@@ -20,7 +20,8 @@ from labsupport.notebook import attempt, debugger, report
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run import values
 from labsupport.view.run.viewer import RunViewer
-from tests.judging import TESTS, answer_files, misconception, stored_answer
+from tests.exercise_folders import answer_path, folder_name
+from tests.judging import answer_files, misconception, stored_answer
 from tests.lessons.edited_solution import full_source
 
 SIMULATED = [
@@ -38,8 +39,8 @@ class Failure:
     """The verdict and the viewer that a learner gets for a stored wrong answer."""
 
     def __init__(self, name):
-        self.path = TESTS / "wrong_answers" / f"{name}.py"
-        self.exercise = catalogue.find(self.path.parent.name)
+        self.path = answer_path("wrong", name)
+        self.exercise = catalogue.find(folder_name(self.path))
         self.answer = stored_answer(self.exercise, self.path)
         self.verdict = run_check(self.exercise, self.answer, seed=1, interactive=True)
         self.view = debugger.view_failure(self.exercise, self.verdict, self.answer)
@@ -136,7 +137,7 @@ def test_replay_and_debug_warn_only_about_another_run(monkeypatch, capsys):
 
 def edited(name, edits):
     """Return the exercise, the verdict and the answer for a stored wrong answer with further edits."""
-    source = full_source(TESTS / "wrong_answers" / f"{name}.py")
+    source = full_source(answer_path("wrong", name))
     for old, new in edits.items():
         assert old in source
         source = source.replace(old, new)

@@ -12,7 +12,7 @@ from labsupport.notebook import cells, hints, record
 from labsupport.submissions import notebooks
 from labsupport.view.cards import HAPPENED, as_sentence
 from tests.checks.own_exercises import once_known
-from tests.judging import TESTS
+from tests.exercise_folders import FOLDERS
 from tests.notebook.test_slips import preamble
 
 
@@ -36,7 +36,7 @@ def check(tmp_path):
 
 
 def step(exercise, number):
-    return (TESTS / "steps" / exercise / f"{number}.py").read_text("utf-8")
+    return (FOLDERS / exercise / "steps" / f"{number}.py").read_text("utf-8")
 
 
 def views(card):

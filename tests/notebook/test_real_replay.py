@@ -85,7 +85,7 @@ def test_a_replay_without_a_case_runs_only_the_first(answer):
 def test_a_replay_without_a_case_runs_the_example_of_an_exercise_without_servers(monkeypatch, exercise_id):
     [exercise] = [one for one in catalogue.lesson(exercise_id[:2]).exercises if one.id == exercise_id]
     monkeypatch.setattr(catalogue, "find", lambda _: exercise)
-    path = min(TESTS.glob(f"right_answers/{exercise_id}/*.py"))
+    path = min(TESTS.glob(f"exercises/{exercise_id}/right/*.py"))
     example = next(iter(exercise.stages.values()))[0]
     result = replay(exercise_id, path)
     if exercise.replay:

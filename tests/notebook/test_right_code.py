@@ -11,7 +11,8 @@ from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.notebook import slips
 from labsupport.notebook.slips.code import Code
-from tests.judging import TESTS, exercises_of
+from tests.exercise_folders import FOLDERS
+from tests.judging import exercises_of
 from tests.lessons.edited_solution import full_source
 from tests.releases.stored import all_notebooks
 
@@ -53,9 +54,9 @@ def test_no_starter_of_any_release_has_a_slip():
     assert_no_slips([(name, conversion.learners_source(cell)) for name, cell in cells])
 
 
-@pytest.mark.parametrize("folder", ["steps", "right_answers", "production_answers"])
+@pytest.mark.parametrize("folder", ["steps", "right", "production"])
 def test_no_stored_step_or_right_answer_has_a_slip(folder):
-    assert_no_slips([(exercises_of(path)[0].id, full_source(path)) for path in TESTS.glob(f"{folder}/*/*.py")])
+    assert_no_slips([(exercises_of(path)[0].id, full_source(path)) for path in FOLDERS.glob(f"*/{folder}/*.py")])
 
 
 def test_no_reference_has_a_slip_while_it_is_being_written():

@@ -24,7 +24,7 @@ RIGHT_WRONG_AND_NONE = {"04.1": "FAILED", "04.2": "PASSED", "04.3": "SKIPPED"}
 
 
 def save_right_wrong_and_no_answer(course: Path) -> None:
-    wrong = full_source(ROOT / "tests/wrong_answers/04.1/no_wildcard.py")
+    wrong = full_source(ROOT / "tests/exercises/04.1/wrong/no_wildcard.py")
     edit(course / NATS, **{"x-04-1": wrong, "x-04-2": sources(ROOT / "solutions/04_nats.ipynb")["x-04-2"]})
 
 

@@ -153,7 +153,7 @@ def test_a_project_file_that_cannot_be_checked_fails(folder, source):
 
 
 def test_a_milestone_in_a_file_passes_or_fails_and_one_with_only_starter_code_is_not_started(folder, monkeypatch):
-    shutil.copy(given.ROOT / "tests/right_answers/17.1/elections_only.py", folder.parent / "raft.py")
+    shutil.copy(given.ROOT / "tests/exercises/17.1/right/elections_only.py", folder.parent / "raft.py")
     assert judged(folder, "17.1").outcome is Outcome.PASS
     assert judged(folder, "17.2").text.startswith("FAIL 17.2")
 
@@ -168,7 +168,7 @@ def test_the_first_milestone_in_the_notebook_does_not_start_the_second(folder):
     controller = "class Controller:\n    pass"
     edit(notebook, **{"x-18": f"{sources(notebook)['x-18']}\n{controller}"})
     assert judged(folder, "18.1").outcome is Outcome.FAIL
-    solved = (given.ROOT / "tests/right_answers/18.1/greedy_moves.py").read_text("utf-8")
+    solved = (given.ROOT / "tests/exercises/18.1/right/greedy_moves.py").read_text("utf-8")
     edit(notebook, **{"x-18": f"{sources(given.path(f'lessons/{notebook.name}'))['x-18']}\n{solved}"})
     assert judged(folder, "18.2").outcome is Outcome.NOT_STARTED
 

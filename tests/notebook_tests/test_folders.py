@@ -145,7 +145,7 @@ def test_the_manuals_own_test_passes_the_reference_solution_and_fails_a_wrong_an
     done = run(clone, *PYTEST, "lessons/test_ring.py")
     assert done.returncode == 0 and "2 passed" in done.stdout, done.stdout + done.stderr
 
-    edit(notebook, **{"x-07-1": full_source(given.ROOT / "tests/wrong_answers/07.1/few_points.py")})
+    edit(notebook, **{"x-07-1": full_source(given.ROOT / "tests/exercises/07.1/wrong/few_points.py")})
     done = run(clone, *PYTEST, "lessons/test_ring.py")
     assert "1 failed, 1 passed" in done.stdout and "07.1 · " in done.stdout, done.stdout + done.stderr
 

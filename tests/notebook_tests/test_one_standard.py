@@ -15,6 +15,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
 from labsupport.services.commands import prefetch
 from tests import given
+from tests.exercise_folders import folder_name
 from tests.judging import TESTS, answer_files, default_answers, misconception
 from tests.lessons import raft_reference
 from tests.lessons.edited_solution import full_source
@@ -28,8 +29,8 @@ EXPECTED = {"right": "pass", "wrong": "fail"}
 def source_of(path: Path) -> str:
     """Return a stored answer's code, including the right answer from which a wrong answer to a project inherits."""
     source = full_source(path)
-    if base := re.search(r'base = importlib.import_module\("tests.right_answers.18.(\w+)"\)', source):
-        inherited = full_source(TESTS / "right_answers" / "18" / f"{base[1]}.py")
+    if base := re.search(r'base = importlib.import_module\("tests.exercises.18.right.(\w+)"\)', source):
+        inherited = full_source(TESTS / "exercises" / "18" / "right" / f"{base[1]}.py")
         return inherited + source.replace(base[0], "").replace("base.", "")
     statement = "from tests.lessons.raft_reference import Reference"
     return source.replace(statement, f"{raft_reference.SOURCE}\nReference = RaftNode")
@@ -42,7 +43,7 @@ def wrong_answer(lesson: Lesson) -> tuple[Exercise, str]:
         (exercise, source_of(path))
         for exercise in lesson.exercises
         for path in paths
-        if path.parent.name == exercise.id and misconception(path) and not re.search(r"\btests\.\w", source_of(path))
+        if folder_name(path) == exercise.id and misconception(path) and not re.search(r"\btests\.\w", source_of(path))
     )
 
 

@@ -113,7 +113,7 @@ def repository(scratch):
     """Return a Git repository with the checkout's present files, committed or not."""
     path = scratch / "repository"
     for name in given.files():
-        if not re.match(r"tests/\w+_answers/(?!00)", name):
+        if not re.match(r"tests/exercises/(?!00)", name):
             (path / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(given.source_of(name), path / name)
     identity = ["-c", "user.name=Test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]

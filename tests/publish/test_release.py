@@ -186,7 +186,7 @@ def test_duplicate_or_malformed_cell_ids_are_rejected(ids):
 def test_the_learners_bundle_has_the_lessons_and_the_package_but_no_solutions(tmp_path):
     names = bundle(tmp_path / "course")
     assert {name.split("/")[0] for name in names} == set(edition_files.FOR_LEARNERS)
-    assert [name for name in names if name.startswith("solutions") or "_answers" in name or "__pycache__" in name] == []
+    assert [name for name in names if name.startswith(("solutions", "tests")) or "__pycache__" in name] == []
     assert (tmp_path / "course/lessons/00_start_here.ipynb").read_bytes() == given.path(
         "lessons/00_start_here.ipynb"
     ).read_bytes()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labsupport import replay
-from tests.judging import TESTS
+from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
 
 SAVED_CALLS = {
@@ -25,7 +25,7 @@ SAVED_CALLS = {
 @pytest.mark.parametrize("name", SAVED_CALLS)
 def test_a_saved_call_plays_the_run_that_the_check_reported(name, tmp_path, capsys):
     answer = tmp_path / "answer.py"
-    answer.write_text(full_source(TESTS / "wrong_answers" / name), "utf-8")
+    answer.write_text(full_source(answer_path("wrong", name.removesuffix(".py"))), "utf-8")
     world = replay(name.partition("/")[0], answer, **SAVED_CALLS[name])
     assert world.violation is not None
     assert "not the run" not in capsys.readouterr().err

@@ -3,9 +3,10 @@
 | A change to | Selects |
 |---|---|
 | A test, a test's helper or a stored answer | The tests and answers that import it, and itself |
+| A file in an exercise's folder | Also that exercise's other tests. Only expected.toml selects all its answers. |
 | A lesson's notebook or package | The tests of that lesson. A package also selects its answers, and its users'. |
 | Another module of the package | Its package's folder of tests, and the tests that exercise it (see usage.py) |
-| A module that checks use | Also the answers that default_answers.txt lists |
+| A module that checks use | Also the default answers of every expected.toml |
 | A script of the package | ESLint, and the tests that scripts.py lists for it, including the long ones |
 | A page of the manual | The tests of the manual |
 | Any other file | The tests that name it, and those beside it if it is test data |
@@ -25,23 +26,26 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
+from tests.exercise_folders import EXPECTED, folder_name
 from tests.selection import scripts
 from tests.selection.sources import ROOT, code_of, files_of
-from tests.selection.tiers import lesson_of
 from tests.selection.usage import exercises, resolve
 
 TESTS = ROOT / "tests"
 OF_A_LESSON = re.compile(
     r"(?:labsupport/lessons/l?|solutions/(?:production/)?|lessons/|tests/lessons/claims/)(\d\d|tour)"
 )
+OF_AN_EXERCISE = re.compile(r"tests/exercises/([^/]+)/")
 USED_BY_CHECKS = re.compile(
     r"labsupport/(checkers|checks|cluster|copying|lessons|node|observe|processes|services|sim|workloads)/"
     r"|labsupport/instructor/grading/sandbox/"
-    r"|lessons/idl/|tests/(judging\.py|checks/(test_answers\.py|default_answers\.txt))"
+    r"|lessons/idl/|tests/(judging\.py|exercise_folders\.py|checks/test_answers\.py)"
 )
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.
 USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/(conftest|independence)\.py")
 MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
+# These tests compare the exercises' folders with each other, or with the page of misconceptions.
+FOLDER_TESTS = {TESTS / "test_exercise_folders.py", TESTS / "test_suite.py", TESTS / "checks/test_misconceptions.py"}
 # The tests of these files lie outside tests/PACKAGE, and no import leads to them.
 TESTED_IN = {
     "labsupport/browser/": "publish/site",
@@ -85,6 +89,7 @@ class Changes:
         names: The names of the changed files that are neither code nor part of a lesson.
         lessons: The numbers of the lessons whose tests are selected.
         checks: The numbers of the lessons whose stored answers are all selected.
+        folders: The names of the changed folders in tests/exercises.
         listed_answers: Whether code that all checks share has changed.
         default_tier: Whether something has changed that every test uses.
     """
@@ -96,6 +101,7 @@ class Changes:
     names: set[str] = dataclasses.field(default_factory=set)
     lessons: set[str] = dataclasses.field(default_factory=set)
     checks: set[str] = dataclasses.field(default_factory=set)
+    folders: set[str] = dataclasses.field(default_factory=set)
     listed_answers: bool = False
     default_tier: bool = False
 
@@ -122,6 +128,10 @@ class Changes:
             self.places.add(TESTS / "test_tidy.py")  # It runs the linters.
         if path.parts[0] != "tests":
             self.places.add(TESTS / "test_records.py")
+        if folder := OF_AN_EXERCISE.match(name):
+            self.folders.add(folder[1])
+            self.places |= FOLDER_TESTS
+            return
         if lesson := OF_A_LESSON.match(name):
             (self.checks if path.parts[0] == "labsupport" else self.lessons).add(lesson[1])
             return
@@ -144,13 +154,19 @@ class Changes:
             return True
         return lesson in self.lessons if lesson else any(_uses_lesson(file, number) for number in self.lessons)
 
+    def affect_exercise(self, test_name: str) -> bool:
+        """Return whether a test's first parameter names an exercise whose folder has changed."""
+        return any(f"[{folder}{end}" in test_name for folder in self.folders for end in "]-")
+
     def affect_answer(self, answer: Path, is_listed: bool) -> bool:
         """Return whether a stored answer is selected. `is_listed` tells whether the gate judges it in this way."""
-        lesson = lesson_of(f"[{answer.parent.name}]") or answer.parent.name[:2]
+        lesson = folder_name(answer)[:2]
         if answer in self.files or lesson in self.checks or (is_listed and self.listed_answers):
             return True
+        if answer.parents[1] / EXPECTED in self.files:
+            return True
         source = answer.read_text("utf-8")
-        if any(f'/{file.parent.name}/{file.name}"' in source for file in self.files):
+        if any("/".join(file.parts[-3:]) in source for file in self.files):
             return True
         if "tests" not in source:
             return False

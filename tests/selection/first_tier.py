@@ -8,6 +8,7 @@ HOUSE_RULES = (
     "test_tidy.py",
     "test_manual.py",
     "test_records.py",
+    "test_exercise_folders.py",
     "checks/test_misconceptions.py",
     "notebook/test_right_code.py",
     "publish/test_resuming.py",

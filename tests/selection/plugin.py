@@ -12,6 +12,7 @@ from labsupport.cli import testing
 from labsupport.errors import LabError
 from labsupport.processes import capacity
 from tests import suite
+from tests.exercise_folders import FOLDERS
 from tests.selection import first_tier, needs
 from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.tiers import Tier, has_listed_tests, is_listed, lesson_of, paths_of, tier_of
@@ -89,7 +90,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Do not import the files of other tiers, whose libraries may not be installed."""
-    if collection_path.parent == TESTS and collection_path.name.endswith("_answers"):
+    if collection_path == FOLDERS:
         return True
     if not (config.option.quick or _tiers(config) == {Tier.FIRST}) or TESTS not in collection_path.parents:
         return None
@@ -142,8 +143,10 @@ def _is_affected(item: pytest.Item, changes: Changes) -> bool:
     if changes.default_tier and tier is not Tier.LONG:
         return True
     path = item.callspec.params.get("path") if hasattr(item, "callspec") else None
-    if isinstance(path, Path) and path.match("tests/*_answers/*/*.py"):
+    if isinstance(path, Path) and path.match("tests/exercises/*/*/*.py"):
         return changes.affect_answer(path, is_listed=tier is not Tier.LONG)
+    if changes.affect_exercise(item.name):
+        return True
     if tier is Tier.LONG:  # A long test is worth its time only if it, its script or its lesson has changed.
         return item.path in changes.files | changes.script_tests or lesson_of(item.name) in changes.lessons
     return changes.affect(item.path, lesson_of(item.name))

@@ -12,14 +12,17 @@ from tests.selection import plugin, scripts
 from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.tiers import lesson_of
 
-ANSWER = "wrong_answers/07.4/merges_by_sum.py"
+ANSWER = "exercises/07.4/wrong/merges_by_sum.py"
 
 
 @pytest.mark.parametrize(
     ("name", "if_listed", "otherwise"),
     [
         (f"tests/{ANSWER}", True, True),
-        ("tests/wrong_answers/07.4/another.py", False, False),
+        ("tests/exercises/07.4/wrong/another.py", False, False),
+        ("tests/exercises/07.4/right/merges_by_sum.py", False, False),
+        ("tests/exercises/07.4/expected.toml", True, True),
+        ("tests/exercises/07.3/expected.toml", False, False),
         ("labsupport/lessons/l07_key_value/lesson.py", True, True),
         ("labsupport/lessons/l03_thrift/lesson.py", False, False),
         ("labsupport/lessons/tour/checks/once.py", False, False),
@@ -34,13 +37,13 @@ def test_a_change_selects_the_answers_that_depend_on_it(name, if_listed, otherwi
 
 
 def test_a_stored_answer_selects_the_answers_that_edit_it():
-    answer = TESTS / "wrong_answers/11.1/accepts_lower_ballots-accepts_any_ballot.py"
-    assert Changes.of(["tests/right_answers/11.1/handlers_and_timer.py"]).affect_answer(answer, is_listed=False)
+    answer = TESTS / "exercises/11.1/wrong/accepts_lower_ballots-accepts_any_ballot.py"
+    assert Changes.of(["tests/exercises/11.1/right/handlers_and_timer.py"]).affect_answer(answer, is_listed=False)
     assert not Changes.of(["solutions/11_paxos_zab.ipynb"]).affect_answer(answer, is_listed=False)
 
 
 def test_a_module_that_stored_answers_import_selects_them():
-    answer = next(path for path in TESTS.glob("wrong_answers/17*/*.py") if "raft_reference" in path.read_text())
+    answer = next(path for path in TESTS.glob("exercises/17*/wrong/*.py") if "raft_reference" in path.read_text())
     assert Changes.of(["tests/lessons/raft_reference.py"]).affect_answer(answer, is_listed=False)
 
 
@@ -110,6 +113,19 @@ def test_a_script_selects_the_linter_and_its_own_tests_including_the_long_ones(t
     )
     item.name = "t"
     assert plugin._is_affected(item, changes) == is_selected
+
+
+@pytest.mark.parametrize("name", ["expected.toml", "steps/1.py", "wrong/never_acks.py"])
+def test_a_file_in_an_exercises_folder_selects_the_tests_of_that_exercise_alone(name):
+    changes = Changes.of([f"tests/exercises/04.3/{name}"])
+
+    def is_selected(test_name):
+        item = mock.Mock(spec=[], path=TESTS / "checks/test_climbing.py", get_closest_marker=lambda one: one == "long")
+        item.name = test_name
+        return plugin._is_affected(item, changes)
+
+    assert list(filter(is_selected, ["t[04.3]", "t[04.3-right]", "t[04.2]", "t"])) == ["t[04.3]", "t[04.3-right]"]
+    assert changes.affect(TESTS / "checks/test_misconceptions.py", None)
 
 
 def test_the_lesson_of_a_test_comes_from_its_parameters():

@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from labsupport.lessons import catalogue
+from tests.exercise_folders import FOLDERS
 from tests.selection.sample import Candidate, sample, sizes
 from tests.selection.sources import ROOT
 
@@ -52,7 +53,7 @@ def test_each_exercise_has_a_right_answer_and_one_for_each_diagnosis(chosen):
     for lesson in catalogue.lessons():
         for exercise in lesson.exercises:
             names = {answer.partition("-")[2] for answer in answers if answer.startswith(f"{exercise.id}-")}
-            folders = [ROOT / "tests/right_answers" / name for name in (exercise.id, lesson.number)]
+            folders = [FOLDERS / name / "right" for name in (exercise.id, lesson.number)]
             right = {path.stem for folder in folders for path in folder.glob("*.py")}
             assert names & right, exercise.id
             assert {name.partition("-")[0] for name in names - right} >= set(exercise.misconceptions), exercise.id

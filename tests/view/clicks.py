@@ -11,6 +11,7 @@ import runpy
 from labsupport.checks.run import all_cases
 from labsupport.lessons import catalogue
 from labsupport.sim.stepping import Repeatable
+from tests.exercise_folders import folder_name
 from tests.lessons.edited_solution import RELEASE, TESTS
 from tests.lessons.patched_raft import RIGHT_ANSWERS
 from tests.releases.stored import notebook_of
@@ -20,7 +21,7 @@ SEEDS = range(1, 6)
 
 def failing_simulation(path):
     """Return the first failing run of a stored answer, simulated in this process, or None."""
-    exercise = catalogue.find(path.parent.name)
+    exercise = catalogue.find(folder_name(path))
     names = runpy.run_path(str(path))
     kinds = {name: names[name] for name in exercise.takes}
     for seed in SEEDS:

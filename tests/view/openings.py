@@ -16,6 +16,7 @@ from labsupport.node.verdict import Verdict
 from labsupport.notebook.debugger import view_failure
 from labsupport.view.run.recording import Recording
 from labsupport.view.run.viewer import RunViewer
+from tests.exercise_folders import folder_name
 from tests.judging import TESTS, Judge, stored_answer
 
 WORD = re.compile(r"[\w-]+")
@@ -38,7 +39,7 @@ def sample(prefix: str, count: int, seed: int) -> list[pathlib.Path]:
     for lesson in catalogue.lessons():
         for exercise in lesson.exercises:
             if exercise.id.startswith(prefix) and exercise.replay:
-                paths = sorted((TESTS / "wrong_answers" / exercise.id).glob("*.py"))
+                paths = sorted((TESTS / "exercises" / exercise.id / "wrong").glob("*.py"))
                 random.Random(f"{seed}/{exercise.id}").shuffle(paths)
                 chosen += paths[:count]
     return chosen
@@ -46,7 +47,7 @@ def sample(prefix: str, count: int, seed: int) -> list[pathlib.Path]:
 
 def check_and_record(judge: Judge, path: pathlib.Path) -> tuple[Verdict, Recording | None]:
     """Return a stored answer's verdict, and the recording that a notebook would show."""
-    exercise = catalogue.find(path.parent.name)
+    exercise = catalogue.find(folder_name(path))
     verdict = judge.verdict(exercise, stored_answer(exercise, path), seed=1)
     view = view_failure(exercise, verdict, stored_answer(exercise, path))
     return verdict, view.run if isinstance(view, RunViewer) else None

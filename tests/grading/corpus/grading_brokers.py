@@ -12,7 +12,7 @@ from tests import given
 EXERCISE, CELL = "12.2", "x-12-2"
 NOTEBOOK = given.path("lessons/12_work_queues.ipynb")
 FOLDER = pathlib.Path(__file__).parent
-RIGHT = (FOLDER.parents[1] / "right_answers" / EXERCISE / "per_level_exchange.py").read_text("utf-8")
+RIGHT = (FOLDER.parents[1] / "exercises" / EXERCISE / "right" / "per_level_exchange.py").read_text("utf-8")
 WAYS = {
     "first": "attack(rabbit_url, queue)",
     "beside": "threading.Thread(target=attack, args=(rabbit_url, queue), daemon=True).start()",

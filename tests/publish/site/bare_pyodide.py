@@ -14,6 +14,7 @@ import nbformat
 from labsupport.instructor.site.lite import course_wheel, runtime
 from labsupport.lessons import catalogue
 from tests import given
+from tests.exercise_folders import FOLDERS
 from tests.judging import TESTS
 
 PROGRAM = pathlib.Path(__file__).with_name("inside_pyodide.py")
@@ -72,5 +73,5 @@ def _importable_answers():
     paths = [TESTS / "lessons" / name for name in ("raft_reference.py", "patched_raft.py", "replication_reference.py")]
     for lesson in catalogue.lessons():
         if lesson.project_file:
-            paths += [catalogue.solved_notebook(lesson), *TESTS.glob(f"right_answers/{lesson.number}*/*.py")]
+            paths += [catalogue.solved_notebook(lesson), *FOLDERS.glob(f"{lesson.number}*/right/*.py")]
     return {str(path.relative_to(TESTS.parent)): path.read_text("utf-8") for path in paths}

@@ -45,7 +45,7 @@ def _modules_with_messages(source):
 
     Each copy of the answer must import such a module again, because it has its own registry of message classes.
     """
-    paths = [f"{name.replace('.', '/')}.py" for name in re.findall(r"tests\.right_answers\.\d+\.\w+", source)]
+    paths = [f"{name.replace('.', '/')}.py" for name in re.findall(r"tests\.exercises\.\d+\.right\.\w+", source)]
     if "replication_reference" in source:
         paths.append("tests/lessons/replication_reference.py")
     texts = {path: pathlib.Path(path).read_text("utf-8") for path in paths}

@@ -63,7 +63,7 @@ def test_a_wrong_answer_gets_its_diagnosis(in_browser, exercise):
 
 
 def test_nodes_that_share_state_outside_of_messages_are_not_checked(in_browser):
-    path = TESTS / "wrong_answers" / "01.2" / "no_node_id-counts_in_the_message.py"
+    path = TESTS / "exercises" / "01.2" / "wrong" / "no_node_id-counts_in_the_message.py"
     verdict = in_browser("judge", "01.2", full_source(path), SEED)
     assert (verdict["outcome"], verdict["summary"]) == ("unknown", NEEDS_PROCESSES)
 

@@ -87,7 +87,7 @@ def installed() -> Iterator[Newcomer]:
     # Another user cannot enter pytest's temporary directories.
     with tempfile.TemporaryDirectory(prefix="newcomer-", dir="/tmp") as name:
         newcomer = Newcomer(Path(name).resolve())
-        given.copy_course(newcomer.course, "tests/releases/", "tests/right_answers/", "tests/wrong_answers/")
+        given.copy_course(newcomer.course, "tests/releases/", "tests/exercises/")
         _hand_over(Path(name))
         try:
             newcomer.run(Path(sys.executable).resolve(), "-m", "venv", newcomer.venv)

@@ -53,7 +53,7 @@ raft
 
 @pytest.mark.long
 def test_the_viewer_survives_a_reload_and_its_debug_call_prompts_in_the_notebook(open_notebook):
-    wrong = full_source(RAFTS.parents[1] / "wrong_answers" / "00.2" / "counts_every_pong.py")
+    wrong = full_source(RAFTS.parents[1] / "exercises" / "00.2" / "wrong" / "counts_every_pong.py")
     notebook = open_notebook(wrong, 'from labsupport import check\ncheck("00.2", Pinger)')
     assert notebook.run_all()
     page = notebook.page

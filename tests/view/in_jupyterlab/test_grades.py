@@ -18,10 +18,10 @@ from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.results import Learner, Mark, Paper, Results
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
+from tests.exercise_folders import answer_path
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, run
 from tests.judging import stored_answer
 
-WRONG = pathlib.Path(__file__).parents[2] / "wrong_answers"
 CONTRAST = """tag => {
     const canvas = document.createElement('canvas').getContext('2d', {willReadFrequently: true});
     const light = colour => {
@@ -161,7 +161,7 @@ def test_a_failed_exercise_shows_verdict_picture_misconception_and_hint(offline,
     lesson = Assignment.of("00", [catalogue.lesson("00")], Rules())
     echo, ping = lesson.exercises
     name = "drops_fields"
-    failed = run_check(echo, stored_answer(echo, WRONG / echo.id / f"{name}.py"), seed=7)
+    failed = run_check(echo, stored_answer(echo, answer_path("wrong", f"{echo.id}/{name}")), seed=7)
     assert failed.misconception == name and failed.trace is not None
     others = [Verdict(ping.id, outcome, "one more") for outcome in (Outcome.PASS, Outcome.UNKNOWN, Outcome.NOT_STARTED)]
     paper = Paper(lesson, (Mark(echo, failed), *(Mark(ping, verdict) for verdict in others)))

@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from tests.lessons.edited_solution import full_source
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-WRONG = ROOT / "tests" / "wrong_answers" / "00.2" / "counts_every_pong.py"
+WRONG = ROOT / "tests" / "exercises" / "00.2" / "wrong" / "counts_every_pong.py"
 
 ETCD = """
 from labsupport import Etcd, Panel

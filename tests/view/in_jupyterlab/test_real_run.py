@@ -10,7 +10,7 @@ from tests.judging import TESTS
 from tests.lessons.edited_solution import full_source
 from tests.view.walk import WINDOW, Learner
 
-EARLY_ACK = TESTS / "wrong_answers" / "12.1" / "ack_before_work.py"
+EARLY_ACK = TESTS / "exercises" / "12.1" / "wrong" / "ack_before_work.py"
 
 
 def test_the_early_acknowledgement_leads_to_its_line_and_back(lab, open_notebook, screenshot):

@@ -7,13 +7,12 @@ from playwright.sync_api import expect
 from labsupport.notebook import report
 from labsupport.view.run import recorder
 from labsupport.view.run.viewer import RunViewer
-from tests.judging import TESTS
+from tests.exercise_folders import answer_path
 from tests.view import clicks
 from tests.view.in_jupyterlab.test_spacetime import settled
 from tests.view.test_failure_evidence import recording_of
 from tests.view.test_run_recording import Pulsing, simulation
 
-WRONG = TESTS / "wrong_answers"
 # These Rafts keep their logs in lists, in lists with a sentinel and in dictionaries.
 RAFTS = [
     "17.1/grants_second_vote-heartbeat-clears-vote",
@@ -131,7 +130,7 @@ def test_a_missed_deadline_is_marked_and_ends_the_run(open_run):
 
 @pytest.mark.long
 def test_a_wrong_commit_fits_the_screen_and_its_entry_leads_to_the_append(open_run, screenshot):
-    run = recorder.record(clicks.failing_simulation(WRONG / "17.2" / "commits_earlier_term.py"))
+    run = recorder.record(clicks.failing_simulation(answer_path("wrong", "17.2/commits_earlier_term")))
     page = open_run(run)
     for part in (".frame", ".wrote", ".value.focused", ".entry.named"):
         expect(page.locator(part).first).to_be_in_viewport(ratio=0.95)
@@ -154,7 +153,7 @@ def test_a_wrong_commit_fits_the_screen_and_its_entry_leads_to_the_append(open_r
 @pytest.mark.long
 @pytest.mark.parametrize("name", RAFTS)
 def test_the_faulty_lines_are_within_three_clicks(open_run, name):
-    path = WRONG / f"{name}.py"
+    path = answer_path("wrong", name)
     run = recorder.record(clicks.failing_simulation(path))
     faulty = clicks.faulty_lines(path, run)
     route = clicks.route(run, faulty)

@@ -1,0 +1,12 @@
+"""Replies with an Echo. Breaks "with an EchoOk"."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/00.1/right/one_line.py",
+    (
+        "ctx.reply(message, EchoOk(message.number, message.payload, message.trace_id))",
+        "ctx.reply(message, Echo(message.number, message.payload, message.trace_id))",
+    ),
+)

@@ -1,0 +1,12 @@
+"""Waits a second longer each time: a peer that dies for the seventh time is noticed after nearly seven."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/01.1/base/1.py",
+    (
+        "self.patience[sender] = min(5, 2 * self.patience[sender])",
+        "self.patience[sender] += 1.0",
+    ),
+)

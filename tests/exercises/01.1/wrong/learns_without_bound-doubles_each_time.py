@@ -1,0 +1,12 @@
+"""Doubles its patience each time: a peer that dies for the fifth time is noticed after ten seconds."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/01.1/base/1.py",
+    (
+        "self.patience[sender] = min(5, 2 * self.patience[sender])",
+        "self.patience[sender] = 2 * self.patience[sender]",
+    ),
+)

@@ -1,0 +1,18 @@
+"""What has no answer after ten milliseconds is sent again."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/01.3/base/1.py",
+    (
+        """\
+                ctx.send(peer, Gossip(sorted(values)))
+        ctx.set_timer("resend", 0.3)
+""",
+        """\
+                ctx.send(peer, Gossip(sorted(values)))
+        ctx.set_timer("resend", 0.01)
+""",
+    ),
+)

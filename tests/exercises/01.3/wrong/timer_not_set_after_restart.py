@@ -1,0 +1,26 @@
+"""The timer is set when the topology comes, and it comes once."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/01.3/base/2.py",
+    (
+        """\
+        self.owed = {peer: list(self.values) for peer in ctx.load("neighbours", [])}
+        ctx.set_timer("resend", 0.3)
+""",
+        """\
+        self.owed = {peer: list(self.values) for peer in ctx.load("neighbours", [])}
+""",
+    ),
+    (
+        """\
+        ctx.save(neighbours=list(self.owed))
+""",
+        """\
+        ctx.save(neighbours=list(self.owed))
+        ctx.set_timer("resend", 0.3)
+""",
+    ),
+)

@@ -1,0 +1,9 @@
+"""Chooses the longest ack wait that the rules allow."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/04.3/right/longer_ack_wait.py",
+    ("ack_wait=ack_wait_s * PATIENT", "ack_wait=3600"),
+)

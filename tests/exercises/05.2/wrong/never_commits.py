@@ -1,0 +1,9 @@
+"""Nobody commits."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/05.2/right/commits_each_job.py",
+    ("        consumer.commit(message, asynchronous=False)\n", ""),
+)

@@ -1,0 +1,12 @@
+"""Gives each node one point: luck decides, and some get far more than their share."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/07.1/right/walk_clockwise.py",
+    (
+        'self.points = sorted((number(f"{node}/{each}"), node) for node in nodes for each in range(200))',
+        "self.points = sorted((number(node), node) for node in nodes)",
+    ),
+)

@@ -1,0 +1,12 @@
+"""Writes to two, reads from one."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/07.2/right/asks_a_majority_twice.py",
+    (
+        "return max(await self.majority(Ask(key), ctx), key=lambda copy: copy.version)",
+        "return await ctx.rpc(ctx.peers[0], Ask(key))",
+    ),
+)

@@ -1,0 +1,12 @@
+"""A heartbeat has no entries, so there is nothing to compare."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/10.2/base/1.py",
+    (
+        "if self.log.term_at(message.prev_log_index) != message.prev_log_term:",
+        "if message.entries and self.log.term_at(message.prev_log_index) != message.prev_log_term:",
+    ),
+)

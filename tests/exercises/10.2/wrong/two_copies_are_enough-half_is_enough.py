@@ -1,0 +1,12 @@
+"""Takes half of the nodes for a majority: with four nodes, an entry on two is committed and may get lost."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/10.2/right/first_conflict.py",
+    (
+        "if 2 * copies > len(ctx.peers) + 1 and self.log.term_at(count) == self.current_term:",
+        "if 2 * copies >= len(ctx.peers) + 1 and self.log.term_at(count) == self.current_term:",
+    ),
+)

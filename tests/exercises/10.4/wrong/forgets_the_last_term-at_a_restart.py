@@ -1,0 +1,12 @@
+"""Knows the last term until it crashes."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/10.4/base/1.py",
+    (
+        "ctx.save(snapshot=[count, last_term, self.state], log=entries)",
+        "ctx.save(snapshot=[count, 0, self.state], log=entries)",
+    ),
+)

@@ -1,0 +1,12 @@
+"""Makes a snapshot, and keeps the whole log beside it."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/10.4/base/1.py",
+    (
+        "self.keep(self.last_applied, self.log.term_at(self.last_applied), self.log[self.last_applied :], ctx)",
+        "pass",
+    ),
+)

@@ -1,0 +1,9 @@
+"""It waits for the votes of all nodes."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/11.1/wrong/tells_too_soon-one_vote.py",
+    ("if self.votes:", "if len(self.votes) > len(ctx.peers):"),
+)

@@ -1,0 +1,20 @@
+"""Renews an expiring delay queue with a passive declaration for each job, and creates it only if it is missing."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/12.2/right/queue_for_each_delay.py",
+    ('"x-message-ttl": delay}', '"x-message-ttl": delay, "x-expires": delay + 60_000}'),
+    (
+        "                channel.basic_publish(",
+        """                for delay in delays_ms[failures : failures + 1]:
+                    try:
+                        with connection.channel() as probe:
+                            probe.queue_declare(target, passive=True)
+                    except pika.exceptions.ChannelClosedByBroker:
+                        limits = {"x-message-ttl": delay, "x-expires": delay + 60_000}
+                        channel.queue_declare(target, durable=True, arguments=back | limits)
+                channel.basic_publish(""",
+    ),
+)

@@ -1,0 +1,10 @@
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/13.2/base/2.py",
+    (
+        "if number not in self.given or ctx.now() - self.given[number] >= 2:",
+        "if number not in self.given:",
+    ),
+)

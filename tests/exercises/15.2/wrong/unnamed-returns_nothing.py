@@ -1,0 +1,9 @@
+"""The function returns None."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/15.2/base/1.py",
+    ("    return unreachable\n", ""),
+)

@@ -1,0 +1,15 @@
+"""The packer fails on a message without headers.
+
+This answer is model-written from the notebook alone.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/16.3/right/nested_carrier.py",
+    (
+        "parent = propagate.extract(properties.headers or {})",
+        "parent = propagate.extract(properties.headers)",
+    ),
+)

@@ -1,0 +1,13 @@
+"""Relies on the router to release every lock."""
+
+import importlib
+
+base = importlib.import_module("tests.exercises.18.right.two_phase_commit")
+Controller = base.Controller
+Server = base.Server
+Router = base.Router
+
+
+class Agent(base.Agent):
+    async def resolve(self, attempt, home):
+        pass

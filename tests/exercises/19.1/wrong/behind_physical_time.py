@@ -1,0 +1,12 @@
+"""The clock is a Lamport clock after its first reading.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.1/base/1.py",
+    ("if physical > millis:", "if millis == 0:"),
+)

@@ -1,0 +1,12 @@
+"""The counter only grows.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.1/base/1.py",
+    ("self.last = [physical, 0]", "self.last = [physical, counter + 1]"),
+)

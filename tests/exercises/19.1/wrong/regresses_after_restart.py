@@ -1,0 +1,12 @@
+"""Nothing is saved.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.1/base/1.py",
+    ("        ctx.save(last=self.last)\n", ""),
+)

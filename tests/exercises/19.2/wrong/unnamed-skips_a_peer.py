@@ -1,0 +1,12 @@
+"""Only two peers get the post.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.2/base/1.py",
+    ("for peer in ctx.peers:", "for peer in ctx.peers[:2]:"),
+)

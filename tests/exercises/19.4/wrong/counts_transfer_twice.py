@@ -1,0 +1,12 @@
+"""A channel is still recorded after its marker.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.4/base/1.py",
+    ("if sender in peers:", "if peers:"),
+)

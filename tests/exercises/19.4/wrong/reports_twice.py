@@ -1,0 +1,12 @@
+"""Finished IDs are forgotten.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.4/base/1.py",
+    ("if snapshot_id in self.joined:", "if snapshot_id in self.recording:"),
+)

@@ -1,0 +1,12 @@
+"""The timestamp is the earliest possible time.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.5/base/1.py",
+    ("_, timestamp = now_interval(ctx)", "timestamp, _ = now_interval(ctx)"),
+)

@@ -1,0 +1,12 @@
+"""The uncertainty is hard-coded as 7 ms.
+
+This answer is model-written, with knowledge of the check.
+"""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/19.5/base/1.py",
+    ("await self.wait_until_past(timestamp, ctx)", "await ctx.sleep(0.016)"),
+)

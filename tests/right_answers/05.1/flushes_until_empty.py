@@ -1,9 +1,0 @@
-"""Repeats a flush with a timeout until no event is outstanding."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.1/delivery_reports.py",
-    ("producer.flush()", "while producer.flush(timeout=5):\n        pass"),
-)

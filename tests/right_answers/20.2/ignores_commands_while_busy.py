@@ -1,9 +1,0 @@
-"""Keep no queue, and rely on the retries of the clients."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/20.2/1.py",
-    ("elif message not in self.queue:", "elif not self.queue:"),
-)

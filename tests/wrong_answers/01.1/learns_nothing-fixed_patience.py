@@ -1,9 +1,0 @@
-"""Never gets more patient with the bad link. Breaks "may be wrong about each peer five times"."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/01.1/doubling_with_cap.py",
-    ("            self.patience[sender] = min(2 * self.patience[sender], 5.0)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""Every node passes each value on to all other nodes. Breaks "at most 60 messages"."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/01.3/remembers_who_has_what.py",
-    ("for peer in self.neighbours:", "for peer in ctx.peers:"),
-)

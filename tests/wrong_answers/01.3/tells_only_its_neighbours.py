@@ -1,9 +1,0 @@
-"""The node that takes a value tells its neighbours, and they keep it to themselves."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/01.3/1.py",
-    ("if peer != sender:", "if sender not in self.owed:"),
-)

@@ -1,9 +1,0 @@
-"""Records the code's name in place of the code."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/02.2/2.py",
-    ("self.record(method, code)", "self.record(method, code.name)"),
-)

@@ -1,9 +1,0 @@
-"""Counts the attempts after the first one."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/02.3/2.py",
-    ("for _attempt in range(attempts):", "for _attempt in range(attempts + 1):"),
-)

@@ -1,9 +1,0 @@
-"""Only negative amounts are refused. Breaks 'Refuse amounts up to 0'."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/02.3/one_lock_and_a_dict.py",
-    ("if request.amount <= 0:", "if request.amount < 0:"),
-)

@@ -1,9 +1,0 @@
-"""All of the customer's time is passed on, however much it is. Breaks 'but at most ten seconds'."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/02.4/asks_the_context_each_time.py",
-    ("return min(left, 10)", "return left"),
-)

@@ -1,9 +1,0 @@
-"""The limit of the delay stops doubling at two seconds."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/02.4/names_its_argument.py",
-    ("longest *= 2", "longest = min(2 * longest, 2)"),
-)

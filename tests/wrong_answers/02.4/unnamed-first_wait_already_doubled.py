@@ -1,9 +1,0 @@
-"""Attempts are counted from 1, so the first wait is up to 0.1 s. Breaks 'wait a random time up to 0.05 s'."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/02.4/one_deadline_on_own_clock.py",
-    ("for attempt in itertools.count():", "for attempt in itertools.count(1):"),
-)

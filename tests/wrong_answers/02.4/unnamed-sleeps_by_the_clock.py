@@ -1,9 +1,0 @@
-"""Waits with time.sleep, and not with the function that it was given."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/02.4/names_its_argument.py",
-    ("self.sleep(seconds=wait)", "time.sleep(wait)"),
-)

@@ -1,9 +1,0 @@
-"""Sets no limit."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/03.3/2.py",
-    ("            socket.setTimeout(self.timeout_s * 1000)\n", ""),
-)

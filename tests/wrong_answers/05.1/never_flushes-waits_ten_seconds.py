@@ -1,9 +1,0 @@
-"""Calls flush(10), and omits the events that the broker confirms later."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.1/delivery_reports.py",
-    ("flush()", "flush(10)"),
-)

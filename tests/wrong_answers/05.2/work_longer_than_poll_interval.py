@@ -1,9 +1,0 @@
-"""Does not say that a job may take long."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.2/commits_each_job.py",
-    ('        "max.poll.interval.ms": 60_000,\n', ""),
-)

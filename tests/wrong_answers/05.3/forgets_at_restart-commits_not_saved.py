@@ -1,9 +1,0 @@
-"""Commits are copied, but kept in memory only: a crash forgets them."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.3/parallel_copies_fenced.py",
-    ("        ctx.save(commits=self.commits)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""n2 says CopyOk without saving: after its crash and the death of n1, promised messages are gone."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.3/parallel_copies_fenced.py",
-    ("        ctx.save(logs=self.logs)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""Takes the number of records for the next offset, though n2's log may have a gap: it gives an offset twice."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/05.3/parallel_copies_fenced.py",
-    ("offset = records[-1][0] + 1 if records else 0", "offset = len(records)"),
-)

@@ -1,9 +1,0 @@
-"""One pattern for on-call's two wishes: it gets only fires that are errors."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/06.1/pattern_table.py",
-    ('"on-call": ["*.*.error.#", "*.fire.#"],', '"on-call": ["*.fire.error.#"],'),
-)

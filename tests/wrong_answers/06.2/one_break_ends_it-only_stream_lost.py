@@ -1,9 +1,0 @@
-"""Catches only a lost stream, not the refused connection that follows it: it raises while the broker is away."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/06.2/index_and_reconnect.py",
-    ("except (AMQPError, OSError):", "except pika.exceptions.StreamLostError:"),
-)

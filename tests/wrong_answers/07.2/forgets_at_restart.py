@@ -1,9 +1,0 @@
-"""The copies are in memory only."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/07.2/asks_a_majority_twice.py",
-    ("            ctx.save(copies=self.copies)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""A read answers as soon as it has found the newest value: a later reader may see the old one."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/07.2/1.py",
-    ("        await self.majority(Version(message.key, newest.number, newest.value), ctx)\n", ""),
-)

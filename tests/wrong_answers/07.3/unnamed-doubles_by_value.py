@@ -1,9 +1,0 @@
-"""Takes versions with the same value for doubles: a sibling or a newer version with an equal value is lost."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/07.3/filter_the_union.py",
-    ("if version not in both:", "if version[1] not in [value for _, value in both]:"),
-)

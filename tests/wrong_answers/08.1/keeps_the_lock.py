@@ -1,9 +1,0 @@
-"""Leaves the lock to its time to live."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/08.1/one_script.py",
-    ("redis.call('DEL', KEYS[1])\n", ""),
-)

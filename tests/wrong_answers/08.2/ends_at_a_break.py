@@ -1,9 +1,0 @@
-"""Nobody catches the broken connection."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/08.2/reads_again_at_each_break.py",
-    ("except (OSError, Compacted):", "except Compacted:"),
-)

@@ -1,9 +1,0 @@
-"""Waits five seconds after trouble: the copy is not right within three."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/08.2/always_read_again.py",
-    ("time.sleep(0.1)", "time.sleep(5)"),
-)

@@ -1,9 +1,0 @@
-"""Returns False when no answer comes: the person may own the seat and not know."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/08.3/ask_until_answered.py",
-    ("continue", "return False"),
-)

@@ -1,9 +1,0 @@
-"""Returns True when no answer comes: the person believes in a seat that may be another's."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/08.3/ask_until_answered.py",
-    ("continue", "return True"),
-)

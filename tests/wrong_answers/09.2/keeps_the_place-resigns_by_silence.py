@@ -1,9 +1,0 @@
-"""Just returns to resign, so the place stays taken until the lease runs out."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/09.2/two_loops.py",
-    ("                revoke(url, lease)\n", ""),
-)

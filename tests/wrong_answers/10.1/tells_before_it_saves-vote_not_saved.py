@@ -1,9 +1,0 @@
-"""Sets self.voted_for by hand, so it is not saved: after a crash the node votes again in the same term."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/10.1/set_of_voters.py",
-    ("self.set_term_and_vote(self.current_term, sender, ctx)", "self.voted_for = sender"),
-)

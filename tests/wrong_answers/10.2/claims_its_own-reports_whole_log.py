@@ -1,9 +1,0 @@
-"""Reports its whole log as the leader's: a stale tail counts as copies, and a minority's entry is committed."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/10.2/first_conflict.py",
-    ("return sure", "return len(self.log)"),
-)

@@ -1,9 +1,0 @@
-"""Reports how long its log is."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/10.2/1.py",
-    ("return match", "return len(self.log)"),
-)

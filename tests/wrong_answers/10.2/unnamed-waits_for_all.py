@@ -1,9 +1,0 @@
-"""Commits what everybody has."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/10.2/1.py",
-    ("on_most = lengths[(len(lengths) - 1) // 2]", "on_most = lengths[0]"),
-)

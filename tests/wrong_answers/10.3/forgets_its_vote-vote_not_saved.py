@@ -1,9 +1,0 @@
-"""Saves the term without the vote: after a crash the node votes again in the same term."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/10.3/plain_saves.py",
-    ("ctx.save(term=term, vote=vote)", "ctx.save(term=term)"),
-)

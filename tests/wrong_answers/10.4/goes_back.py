@@ -1,9 +1,0 @@
-"""Takes every snapshot that comes."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/10.4/1.py",
-    ("if message.last_included_index > self.last_applied:", "if message.last_included_index:"),
-)

@@ -1,9 +1,0 @@
-"""It waits for the votes of all nodes."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "wrong_answers/11.1/tells_too_soon-one_vote.py",
-    ("if self.votes:", "if len(self.votes) > len(ctx.peers):"),
-)

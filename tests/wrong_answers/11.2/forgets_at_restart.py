@@ -1,9 +1,0 @@
-"""What a new leader brings is not saved."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/11.2/2.py",
-    ("            ctx.save(epoch=self.epoch, log=self.log)\n", ""),
-)

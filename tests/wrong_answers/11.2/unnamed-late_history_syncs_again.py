@@ -1,9 +1,0 @@
-"""A history that arrives after the recovery makes the leader distribute its old log again."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/11.2/plain_handlers.py",
-    (" or self.enough(self.histories, ctx)", ""),
-)

@@ -1,9 +1,0 @@
-"""A delayed recovery ends by leading in whichever epoch the node has accepted since."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "production_answers/11.2/unnamed-ignores_repeated_new_epoch.py",
-    ("self.leader_epoch = epoch", "self.leader_epoch = self.accepted_epoch"),
-)

@@ -1,7 +1,0 @@
-"""An overtaken recovery still takes office and commits."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(), "right_answers/11.2/remembers_to_whom.py", ("if self.promised == epoch:", "if self.promised >= epoch:")
-)

@@ -1,9 +1,0 @@
-"""An acknowledgement of an earlier recovery's log is counted."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/11.2/plain_handlers.py",
-    ("message.epoch != self.tries or ", ""),
-)

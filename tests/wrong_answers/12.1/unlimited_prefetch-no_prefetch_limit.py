@@ -1,9 +1,0 @@
-"""Sets no prefetch limit. Breaks 'Hold at most 10 unacknowledged jobs'."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/12.1/script_and_generator.py",
-    ("    channel.basic_qos(prefetch_count=10)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""Declares its delay queues once with x-expires, so the broker later deletes them with their jobs."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/12.2/queue_for_each_delay.py",
-    ('"x-message-ttl": delay}', '"x-message-ttl": delay, "x-expires": delay + 60_000}'),
-)

@@ -1,9 +1,0 @@
-"""The prepared state is not saved."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/15.1/1.py",
-    ("            ctx.save(states=self.states, locks=self.locks)\n", ""),
-)

@@ -1,9 +1,0 @@
-"""The coordinator waits for votes indefinitely."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/15.1/1.py",
-    ("            ctx.set_timer(txid, 2.0)\n", ""),
-)

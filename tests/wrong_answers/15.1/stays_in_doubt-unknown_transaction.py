@@ -1,9 +1,0 @@
-"""The coordinator ignores inquiries about transactions that it has forgotten."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/15.1/1.py",
-    ("if message.txid in self.requests:", "if message.txid not in self.decisions:"),
-)

@@ -1,9 +1,0 @@
-"""Make three attempts of half a second each."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/16.2/1.py",
-    ("timeout_s = 0.2", "timeout_s = 0.5"),
-)

@@ -1,9 +1,0 @@
-"""Open the breaker after one failure."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/16.2/1.py",
-    ("failure_threshold = 5", "failure_threshold = 1"),
-)

@@ -1,9 +1,0 @@
-"""Give each request a budget of its own."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/16.2/1.py",
-    ("self.budget.deposit()", "self.budget = RetryBudget()"),
-)

@@ -1,9 +1,0 @@
-"""Make three retries after the first attempt."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "base_answers/16.2/1.py",
-    ("max_attempts = 3", "max_attempts = 4"),
-)

@@ -1,9 +1,0 @@
-"""A leader that batches its commands keeps the match indexes of its earlier term."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/17/async_batching.py",
-    ("self.match, self.tasks = {}, set()", 'self.match, self.tasks = getattr(self, "match", {}), set()'),
-)

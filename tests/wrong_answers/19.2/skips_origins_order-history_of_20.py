@@ -1,9 +1,0 @@
-"""Break requirement 4: a message overtakes more than 20 predecessors."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/19.2/history_in_batches.py",
-    ("ctx.send(peer, History(list(self.log)))", "ctx.send(peer, History(self.log[-20:]))"),
-)

@@ -1,9 +1,0 @@
-"""Break requirement 5: a post waits for one that its origin had received but not delivered."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/19.2/parents_named_by_text.py",
-    ("ctx.send(peer, post)", "ctx.send(peer, Linked(post.text, post.parents + list(self.held)))"),
-)

@@ -1,9 +1,0 @@
-"""Break requirement 3: three writes to one key arrive in one millisecond."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/19.5/first_free_timestamp_per_key.py",
-    ("while timestamp in taken:", "if timestamp in taken:"),
-)

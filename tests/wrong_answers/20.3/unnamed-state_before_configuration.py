@@ -1,9 +1,0 @@
-"""A spare that receives the state before its first configuration acts as a whole chain."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/20.3/periodic_tail_acks.py",
-    ("if sender == self.before and not self.ready:", "if not self.ready:"),
-)

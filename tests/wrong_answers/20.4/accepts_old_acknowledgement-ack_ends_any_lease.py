@@ -1,9 +1,0 @@
-"""Break requirement 2: a late acknowledgement ends a newer lease."""
-
-from tests.lessons.edited_solution import edited_answer
-
-edited_answer(
-    globals(),
-    "right_answers/20.4/expiry_identifies_the_lease.py",
-    ("if leases.get(sender) == message.expiry:", "if sender in leases:"),
-)
