@@ -21,7 +21,7 @@ HAS_TOOLS = IS_PREPARED or (not packages.missing_dependencies() and environment.
 if HAS_TOOLS:
     SELECTION = ("needs", "plugin", "processor_time", "resume", "sample", "skips")
     pytest_plugins = [f"tests.selection.{name}" for name in SELECTION]
-    pytest_plugins.append("tests.independence")
+    pytest_plugins.append("tests.support.independence")
 
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from labsupport.files import is_visible
 from labsupport.lessons import catalogue
-from tests.exercise_folders import EXPECTED, FOLDERS, KINDS, expected_by_folder
+from tests.support.exercise_folders import EXPECTED, FOLDERS, KINDS, expected_by_folder
 
 TESTS = FOLDERS.parent
 # Up to release 2.0.0, these held the exercises' files. A merge leaves those that a fork has added behind.
@@ -77,7 +77,7 @@ def test_each_file_belongs_to_an_exercise_and_is_of_a_known_kind():
     patterns = [f"*/{EXPECTED}", *(f"*/{kind}/*.py" for kind in KINDS)]
     read = {path.relative_to(FOLDERS) for pattern in patterns for path in FOLDERS.glob(pattern)}
     unread = [str(name) for name in files_in(FOLDERS) if name not in read or name.parts[0] not in folders]
-    assert unread == [], "tests/exercise_folders.py describes the layout"
+    assert unread == [], "tests/support/exercise_folders.py describes the layout"
 
 
 def test_each_expectation_has_a_known_name():
@@ -85,4 +85,4 @@ def test_each_expectation_has_a_known_name():
     for folder, tables in expected_by_folder().items():
         for table in tables.keys() - {"requirements"}:
             unknown += [f"{folder}: [{table}] {key}" for key in tables[table] if key not in KEYS.get(table, ())]
-    assert unknown == [], f"tests/exercise_folders.py describes {EXPECTED}"
+    assert unknown == [], f"tests/support/exercise_folders.py describes {EXPECTED}"

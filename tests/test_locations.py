@@ -4,7 +4,7 @@ import pytest
 
 from labsupport import course_file, locations
 from labsupport.notebook import record
-from tests import given
+from tests.support import given
 from tests.workspace.clones import write
 from tests.workspace.editions import sources
 

@@ -17,8 +17,8 @@ from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.submissions.reader import MAX_NOTEBOOKS
-from tests import given
-from tests.manual import CODE_BLOCK, DOCS, PAGES, code_blocks, code_lines
+from tests.support import given
+from tests.support.manual import CODE_BLOCK, DOCS, PAGES, code_blocks, code_lines
 
 URL = re.compile(r"https?://\S+")
 PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")

@@ -20,8 +20,8 @@ from labsupport.environment import ROOT
 from labsupport.instructor.edition.edition import write as write_edition
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VERDICT_MIME
-from tests.consent import consenting
 from tests.grading.review.serving import request, served
+from tests.support.consent import consenting
 from tests.workspace.clones import commit, git
 from tests.workspace.editions import sources
 

@@ -26,7 +26,7 @@ from labsupport.instructor.api_reference.contents import (
 )
 from labsupport.instructor.api_reference.entries import Entry, describe
 from labsupport.node.messages import Message
-from tests import given
+from tests.support import given
 
 ROOT = Path(__file__).resolve().parents[1]
 NOTEBOOKS = list(locations.notebooks_in(ROOT / "solutions").values())

@@ -7,8 +7,7 @@ import pytest
 
 from labsupport.documents import shipped, versions
 from labsupport.instructor.site import scene_cells
-from tests import given
-from tests.support import records
+from tests.support import given, records
 
 __test__ = not records.IS_FORK  # A fork's records must stay as they came. A skip would fail under --no-skips.
 

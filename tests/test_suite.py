@@ -14,10 +14,10 @@ from labsupport import cli, environment, services
 from labsupport.environment import ROOT, programs
 from labsupport.lessons import catalogue
 from labsupport.services.commands import missing_parts, prefetch
-from tests import suite
-from tests.exercise_folders import folder_name
-from tests.judging import default_answers, exercises_of, misconception
 from tests.selection import first_tier, missing_servers, tiers
+from tests.support import suite
+from tests.support.exercise_folders import folder_name
+from tests.support.judging import default_answers, exercises_of, misconception
 
 
 @pytest.fixture

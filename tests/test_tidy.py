@@ -22,10 +22,10 @@ import labsupport
 from labsupport.documents import conversion
 from labsupport.instructor.edition import glossary
 from labsupport.lessons import catalogue
-from tests import given
-from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.lessons.shown import CLAIMS
+from tests.support import given
+from tests.support.judging import answer_files, misconception
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-RECORD = Path(__file__).with_suffix(".json")  # `python -m tests.measure_sizes` writes this file.
+RECORD = Path(__file__).with_suffix(".json")  # `python -m tests.support.measure_sizes` writes this file.
 BASE = "base packages"
 
 

@@ -17,7 +17,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.lessons import catalogue
 from labsupport.slicing import Program
 from labsupport.statements import used
-from tests.judging import Judge, answer_files, is_right, misconception, side_by_side, stored_answer
+from tests.support.judging import Judge, answer_files, is_right, misconception, side_by_side, stored_answer
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RUNS, QUICK_RUNS = 20, 1

@@ -24,10 +24,10 @@ from labsupport import environment
 from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.observe.child.fork_server import ForkServer
-from tests.judging import answer_files, misconception, stored_answer
 from tests.lessons.edited_solution import full_source
 from tests.publish.site.conftest import CHROMIUM_OPTIONS
-from tests.suite import BROWSERS
+from tests.support.judging import answer_files, misconception, stored_answer
+from tests.support.suite import BROWSERS
 
 MAX_RATIO = 3.0
 REPEATS = 2  # The last repetition counts, because the first one also imports the check.

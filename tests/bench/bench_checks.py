@@ -18,7 +18,7 @@ from labsupport.checks.exercise import Exercise
 from labsupport.node.verdict import Outcome
 from tests.bench.bench_answers import solutions
 from tests.bench.mutants import Mutant, mutants
-from tests.judging import Judge, side_by_side
+from tests.support.judging import Judge, side_by_side
 
 EQUIVALENT = Path(__file__).with_name("equivalent_mutants.txt")  # EXERCISE: BEFORE  =>  AFTER  # REASON
 SAMPLE = 8

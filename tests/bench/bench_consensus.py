@@ -17,9 +17,9 @@ from pathlib import Path
 from labsupport.cluster.cluster import Cluster
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft, WriteKey
-from tests.exercise_folders import answer_path, folder_name
-from tests.judging import TESTS, Judge, is_right, misconception, side_by_side, stored_answer
-from tests.waiting import until
+from tests.support.exercise_folders import answer_path, folder_name
+from tests.support.judging import TESTS, Judge, is_right, misconception, side_by_side, stored_answer
+from tests.support.waiting import until
 
 MISTAKES = {
     "10.1": "votes_twice counts_old_votes two_are_enough any_message_calms_it ignores_later_terms",

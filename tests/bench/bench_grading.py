@@ -37,10 +37,10 @@ from labsupport.errors import LabBug, SetupError
 from labsupport.instructor.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch
-from tests import given
 from tests.bench.copies import MAX_COST_RATIO, RELEASE, answers_in, released_copy
 from tests.bench.peer_graders import autograde, run_peer
 from tests.lessons.edited_solution import full_source
+from tests.support import given
 
 ROOT = Path(__file__).resolve().parents[2]
 CORPUS = ROOT / "tests" / "grading" / "corpus"

@@ -21,7 +21,7 @@ from labsupport.checks.run import Run
 from labsupport.errors import LabBug
 from labsupport.notebook.answer_file import AnswerFile
 from tests.bench.bench_answers import solutions
-from tests.judging import Judge
+from tests.support.judging import Judge
 
 GOALS = {"01.3": 3.0, "07.2": 3.0}
 SEED = 1

@@ -33,7 +33,7 @@ from labsupport.errors import LabBug, LearnerError
 from tests.bench import ordinary_notebooks
 from tests.bench.ordinary_notebooks import HOMEWORK, Homework
 from tests.bench.peer_graders import autograde, run_peer
-from tests.given import ROOT
+from tests.support.given import ROOT
 
 ASSIGNMENT = "ps1"
 NEW_NAMES = {"problem1.ipynb": "50_problem1.ipynb", "problem2.ipynb": "51_problem2.ipynb"}

@@ -10,8 +10,8 @@ import collections
 import sys
 from collections.abc import Iterator
 
-from tests.exercise_folders import folder_name
-from tests.judging import Judge
+from tests.support.exercise_folders import folder_name
+from tests.support.judging import Judge
 from tests.view import openings
 from tests.view.openings import Opening
 

@@ -17,7 +17,7 @@ from labsupport.checks.run import run_check
 from labsupport.errors import LabBug
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
-from tests.judging import answer_files, misconception, stored_answer
+from tests.support.judging import answer_files, misconception, stored_answer
 
 LIMIT_S = 20.0
 SEED = 1

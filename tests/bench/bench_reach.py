@@ -18,8 +18,8 @@ from pathlib import Path
 
 from labsupport.errors import LabBug
 from tests.checks.direct import failure_of, trials
-from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
+from tests.support.judging import answer_files, misconception
 
 EXERCISES = [
     "11.1",

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from labsupport.checks.answer import Answer
 from labsupport.checks.exercise import Exercise
 from tests.bench.bench_answers import solutions
-from tests.judging import Judge, side_by_side
+from tests.support.judging import Judge, side_by_side
 
 SIMULATED_SEEDS = 200
 OTHER_SEEDS = 10

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from labsupport import statements
 from labsupport.workspace import history
-from tests import given
+from tests.support import given
 from tests.workspace import clones, histories
 
 FEW, MANY = 50, 500

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labsupport.view.run import recorder
-from tests.exercise_folders import FOLDERS
+from tests.support.exercise_folders import FOLDERS
 from tests.view import clicks
 
 MAX_CLICKS = 3

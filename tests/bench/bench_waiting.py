@@ -43,9 +43,9 @@ from labsupport.errors import LabBug, LearnerError
 from labsupport.lessons import catalogue
 from labsupport.services.commands import prefetch
 from tests.bench.copies import RELEASE, against_release, answers_in, compile_package, released_copy
-from tests.exercise_folders import FOLDERS
-from tests.judging import default_answers
 from tests.lessons.edited_solution import full_source
+from tests.support.exercise_folders import FOLDERS
+from tests.support.judging import default_answers
 
 CALLS = ("first", "repeated", "failing")
 WRONG_ANSWERS = 2
@@ -59,7 +59,7 @@ from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.notebooks import read
 from labsupport.lessons import catalogue
 from labsupport.services.lifecycle.base import Service
-from tests.exercise_folders import FOLDERS
+from tests.support.exercise_folders import FOLDERS
 
 exercise = catalogue.find(sys.argv[1])
 lesson = catalogue.lesson(exercise.id[:2])

@@ -10,7 +10,7 @@ from pathlib import Path
 from platformdirs import user_cache_path
 
 from labsupport.environment import ROOT
-from tests.exercise_folders import FOLDERS
+from tests.support.exercise_folders import FOLDERS
 
 RELEASE = "26eb0237"  # This is release 1.4.0.
 # Nothing should cost more than in the release. The margin is for the difference between two runs of the same commit.

@@ -15,7 +15,7 @@ from platformdirs import user_cache_path
 from uv import find_uv_bin
 
 from labsupport.environment import pip_settings
-from tests.given import ROOT
+from tests.support.given import ROOT
 
 NAME = "60_homework.ipynb"
 PANDAS = "pandas==2.3.3"

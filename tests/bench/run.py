@@ -27,7 +27,7 @@ from types import ModuleType
 
 from labsupport.errors import LabBug, LearnerError
 from labsupport.processes import capacity
-from tests import suite
+from tests.support import suite
 
 FOLDER = Path(__file__).resolve().parent
 PICTURE_MARK = "● labsupport".encode()  # The title in a picture's metadata begins with this.

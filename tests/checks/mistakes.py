@@ -4,8 +4,8 @@
 replacement, and so on. The wrong answers have most of the same mistakes in the reference solution's design.
 """
 
-from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import edited_source
+from tests.support.exercise_folders import answer_path
 
 FLAGS = "11.1/sequential_with_flags"
 LOCAL = "11.1/local_acceptor"

@@ -9,7 +9,7 @@ from typing import Any
 from labsupport.checks.exercise import Exercise
 from labsupport.node.verdict import Outcome, Verdict
 from tests.selection import missing_servers
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def own(check: Callable[..., Any], replay: Callable[..., Any] | None = None, **fields: Any) -> Exercise:

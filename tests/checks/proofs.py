@@ -14,7 +14,7 @@ from typing import NamedTuple
 from labsupport.node.verdict import Verdict
 from labsupport.observe.record.text import FAILURE, START
 from labsupport.view.run.viewer import RunViewer
-from tests.exercise_folders import answer_path, expected_by_folder
+from tests.support.exercise_folders import answer_path, expected_by_folder
 
 
 class Proof(NamedTuple):

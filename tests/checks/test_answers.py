@@ -2,7 +2,7 @@
 
 The two tiers judge the default answers of each expected.toml, as a notebook does. The other stored answers are long
 tests, which judge as the grader does. Each sample of `test --all` has an answer for every diagnosis.
-tests/judging.py explains the file names.
+tests/support/judging.py explains the file names.
 """
 
 from __future__ import annotations
@@ -25,11 +25,14 @@ from labsupport.lessons.l12_work_queues.checks.crash_safe_worker import BACKLOG
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child import Child
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.proofs import assert_proved, stored_proofs
-from tests.exercise_folders import FOLDERS, folder_name
-from tests.judging import (
+from tests.lessons.costly_sittings import exercises_of_costly_sittings
+from tests.lessons.edited_solution import full_source
+from tests.observe import forwarding
+from tests.support import judging
+from tests.support.exercise_folders import FOLDERS, folder_name
+from tests.support.judging import (
     TESTS,
     Judge,
     answer_files,
@@ -41,9 +44,6 @@ from tests.judging import (
     stored_answer,
     witnesses,
 )
-from tests.lessons.costly_sittings import exercises_of_costly_sittings
-from tests.lessons.edited_solution import full_source
-from tests.observe import forwarding
 
 judge = judging.judge
 observed = forwarding.observed

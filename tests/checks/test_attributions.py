@@ -13,11 +13,11 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.l14_order_system.checks.outbox import NO_OTHER_EXCEPTION
 from labsupport.observe.record.text import START
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_diagnoses import faulty_source
 from tests.checks.test_quotations import cells_of
-from tests.exercise_folders import answer_path
+from tests.support import judging
+from tests.support.exercise_folders import answer_path
 
 judge = judging.judge
 

@@ -10,11 +10,11 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_diagnoses import faulty_source
-from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
+from tests.support import judging
+from tests.support.exercise_folders import answer_path
 
 judge = judging.judge
 

@@ -9,9 +9,9 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.run import production_cases, run_check
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.lessons.edited_solution import edited_source, full_source
+from tests.support import judging
 
 judge = judging.judge
 

@@ -6,10 +6,19 @@ import pytest
 
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_answers import CREDITS, verdict_on
-from tests.climbing import EXERCISES, STAGED, WALKED, answer_with, central_mistakes, named_mistakes, steps, wrong_answer
+from tests.support import judging
+from tests.support.climbing import (
+    EXERCISES,
+    STAGED,
+    WALKED,
+    answer_with,
+    central_mistakes,
+    named_mistakes,
+    steps,
+    wrong_answer,
+)
 
 IN_SECOND_TIER = ("00.2", "01.3", "02.1", "04.2", "07.1", "12.1")
 CHEAP = (*IN_SECOND_TIER, *(one.id for one in WALKED if not one.needs_servers))

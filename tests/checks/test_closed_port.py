@@ -9,9 +9,9 @@ import pytest
 
 from labsupport.lessons.l03_thrift.checks.thrift_calls import HOST, ThriftServer
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
 from tests.checks.test_stalls import verdict_of_case
+from tests.support import judging
 
 IP_MINTTL = 21
 

@@ -7,12 +7,12 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.look_alikes import LOOK_ALIKES
 from tests.checks.own_exercises import once_known
 from tests.lessons.edited_solution import full_source
 from tests.lessons.tour_answers import source_of
 from tests.releases.stored import notebook_of
+from tests.support import judging
 
 RELEASE = "e0ac5953"
 judge = judging.judge

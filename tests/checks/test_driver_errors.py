@@ -11,11 +11,11 @@ from labsupport.checks.stage import SERVERS_S, Stage
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome
 from labsupport.observe.child import own_work
-from tests import judging
 from tests.checks.own_exercises import once_known, own
-from tests.climbing import steps
 from tests.lessons.tour_answers import source_of
 from tests.notebook.test_slips import preamble
+from tests.support import judging
+from tests.support.climbing import steps
 
 judge = judging.judge
 

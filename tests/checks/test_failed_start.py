@@ -20,7 +20,7 @@ from labsupport.observe.child.fork_server import ForkServer
 from labsupport.processes import platforms
 from labsupport.processes.owned import OwnedProcess
 from tests.checks.own_exercises import own
-from tests.judging import answer_files, misconception
+from tests.support.judging import answer_files, misconception
 
 
 def drive(given, tell):

@@ -14,9 +14,9 @@ from labsupport.sim.scripted import ScriptedWorld
 from tests.checks import mistakes
 from tests.checks.direct import failure_of, trials
 from tests.checks.mistakes import MISTAKES, mistaken_source
-from tests.exercise_folders import answer_path
-from tests.judging import TESTS, stored_answer
 from tests.lessons.edited_solution import edited_source
+from tests.support.exercise_folders import answer_path
+from tests.support.judging import TESTS, stored_answer
 
 SEARCH_CASE = "random faults, after which only a majority recovers"
 MATRIX = [(exercise, mistake, design) for (exercise, mistake), designs in MISTAKES.items() for design in designs]

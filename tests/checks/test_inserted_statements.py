@@ -20,10 +20,10 @@ from labsupport.node.verdict import Outcome
 from labsupport.observe.record import assembly
 from labsupport.processes import orphans
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.judging import answer_in
 from tests.lessons.copied import cell_id_of
+from tests.support import judging
+from tests.support.judging import answer_in
 
 judge = judging.judge
 

@@ -5,15 +5,15 @@ import collections
 
 import pytest
 
-from tests import misconceptions_page
-from tests.exercise_folders import folder_name
-from tests.judging import answer_files
 from tests.lessons.edited_solution import full_source
+from tests.support import misconceptions_page
+from tests.support.exercise_folders import folder_name
+from tests.support.judging import answer_files
 
 
 def test_the_page_of_misconceptions_is_up_to_date():
     is_current = misconceptions_page.PAGE.read_text("utf-8") == misconceptions_page.page()
-    assert is_current, "run: python3 -m tests.misconceptions_page"
+    assert is_current, "run: python3 -m tests.support.misconceptions_page"
 
 
 def code_of(path):

@@ -15,7 +15,7 @@ from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard, as_sentence
-from tests.judging import TESTS, stored_answer
+from tests.support.judging import TESTS, stored_answer
 
 NOTEBOOKS = locations.notebooks_in(catalogue.SOLUTIONS)
 EXERCISES = [exercise for lesson in (*catalogue.lessons(), *catalogue.UNGRADED) for exercise in lesson.exercises]

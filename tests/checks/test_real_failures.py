@@ -13,8 +13,8 @@ from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
+from tests.support import judging
 
 judge = judging.judge
 

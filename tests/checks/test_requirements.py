@@ -12,7 +12,7 @@ import pytest
 from labsupport.checks.run import Run, _broken_requirement, case_requirements
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from tests.judging import answer_files, demands_too_early, witnesses
+from tests.support.judging import answer_files, demands_too_early, witnesses
 
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 pytestmark = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda exercise: exercise.id)

@@ -11,10 +11,10 @@ from labsupport.node.verdict import Outcome
 from labsupport.observe.child import reports
 from labsupport.observe.child.returned import MAX_QUOTE_LENGTH, capture, capture_items, quote
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.climbing import answer_with, steps
 from tests.lessons.tour_answers import source_of
+from tests.support import judging
+from tests.support.climbing import answer_with, steps
 
 judge = judging.judge
 

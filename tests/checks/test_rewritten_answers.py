@@ -9,10 +9,10 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.exercise_folders import FOLDERS, folder_name
 from tests.lessons.edited_solution import full_source
+from tests.support import judging
+from tests.support.exercise_folders import FOLDERS, folder_name
 
 judge = judging.judge
 

@@ -16,7 +16,7 @@ from labsupport.errors import LearnerError, ServiceError
 from labsupport.node.verdict import Cause, Outcome
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known, own
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def call_it(given, tell, **args):

@@ -8,8 +8,8 @@ import pytest
 
 from labsupport.checks.run import case_requirements
 from labsupport.checks.staircase import WEIGHTS
-from tests.climbing import STAGED
-from tests.judging import TESTS
+from tests.support.climbing import STAGED
+from tests.support.judging import TESTS
 
 each_staged = pytest.mark.parametrize("exercise", STAGED, ids=lambda exercise: exercise.id)
 # For each released case, this has the first `stage=N` that ran it, or None.

@@ -24,11 +24,11 @@ from labsupport.node.verdict import Outcome, Verdict
 from labsupport.observe.child import inflow
 from labsupport.observe.wiretap import Wiretap
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.test_answers import verdict_on
-from tests.exercise_folders import answer_path
-from tests.judging import TESTS, Judge, stored_answer
 from tests.lessons.edited_solution import full_source
+from tests.support import judging
+from tests.support.exercise_folders import answer_path
+from tests.support.judging import TESTS, Judge, stored_answer
 
 judge = judging.judge
 

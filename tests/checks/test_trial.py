@@ -25,7 +25,7 @@ from labsupport.node.faults import Crash, Link
 from labsupport.node.verdict import Outcome
 from labsupport.notebook import cells
 from tests.checks.own_exercises import once_known, own
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @message

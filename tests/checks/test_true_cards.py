@@ -5,8 +5,8 @@ import pytest
 from labsupport.lessons import catalogue
 from labsupport.observe.record.text import START
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
+from tests.support import judging
 
 judge = judging.judge
 

@@ -15,7 +15,7 @@ from labsupport.observe.child.failures import Interrupted, Stuck
 from labsupport.services import Cassandra, Redis, running_services
 from labsupport.services.cassandra import open_session
 from labsupport.services.lifecycle import base
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -6,9 +6,9 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
-from tests import judging
 from tests.checks.test_climbing import verdict_with
-from tests.climbing import steps
+from tests.support import judging
+from tests.support.climbing import steps
 
 judge = judging.judge
 

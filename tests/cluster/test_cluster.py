@@ -16,7 +16,7 @@ from labsupport.node.faults import Crash, Faults, Link, Partition, Pause, Skew
 from labsupport.node.messages import RequestFailed, message
 from labsupport.sim.world import World
 from tests.cluster.nodes import AsksTheStore, Begin, Everything, FailsAtStart, PingPong
-from tests.waiting import until
+from tests.support.waiting import until
 
 LIMIT_S = 60.0  # This timeout is generous enough for a busy machine.
 

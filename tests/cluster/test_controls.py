@@ -8,7 +8,7 @@ import pytest
 
 from labsupport import Cluster, Crash, Faults, Panel, ServiceError
 from tests.cluster.nodes import Everything
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 
 @pytest.fixture(scope="module")

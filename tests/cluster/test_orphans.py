@@ -7,7 +7,7 @@ import pathlib
 import pytest
 
 from tests.services.owners import Owner, leftovers, processes_of, wait_until_nothing_is_left
-from tests.waiting import until
+from tests.support.waiting import until
 
 START = """
 from labsupport.cluster.cluster import Cluster

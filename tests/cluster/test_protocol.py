@@ -13,7 +13,7 @@ from labsupport.cluster.local_events import LocalEvent
 from labsupport.cluster.report import NodeCrashed
 from labsupport.errors import LearnerError, ServiceError, SetupError
 from tests.cluster.test_cluster import LIMIT_S
-from tests.waiting import until
+from tests.support.waiting import until
 
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "programs"
 

@@ -12,7 +12,7 @@ import pytest
 
 from labsupport.environment import packages
 from labsupport.processes import proxies
-from tests.servers import serving
+from tests.support.servers import serving
 
 ROOT = Path(__file__).resolve().parents[2]
 

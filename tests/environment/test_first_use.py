@@ -27,8 +27,8 @@ from labsupport.processes import cancellation
 from labsupport.services import Etcd, Gearman, PostgreSQL, RabbitMQ, Redis, start_all, thrift
 from labsupport.services.install import pins
 from labsupport.services.install.pins import Pin, ProgramMissing
-from tests.servers import serving
-from tests.waiting import LIMIT_S, until
+from tests.support.servers import serving
+from tests.support.waiting import LIMIT_S, until
 
 INSTALLER = """#!/bin/sh
 here=${0%/*}

@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from labsupport.environment import installing
-from tests.waiting import until
+from tests.support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -23,7 +23,7 @@ import pytest
 
 from labsupport.environment import ROOT, conda_forge, interpreter, requirements
 from labsupport.environment.installing import StatusLine
-from tests.servers import serving
+from tests.support.servers import serving
 
 REAL = os.path.realpath(sys._base_executable)
 NAME = f"python3.{sys.version_info[1]}"

@@ -25,8 +25,8 @@ from labsupport.processes import private_network
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services import Etcd
 from labsupport.services.network import ports
-from tests import other_user
-from tests.waiting import LIMIT_S, until
+from tests.support import other_user
+from tests.support.waiting import LIMIT_S, until
 
 ROOT = Path(__file__).resolve().parents[2]
 GET_VERSION = b"GET /version HTTP/1.0\r\n\r\n"

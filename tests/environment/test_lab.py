@@ -28,8 +28,8 @@ from jupyter_core import paths
 from labsupport.environment import jupyter_settings, lab, launch_link
 from labsupport.errors import SetupError
 from labsupport.services.network import ports
-from tests import other_user
-from tests.waiting import until
+from tests.support import other_user
+from tests.support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -17,7 +17,7 @@ import tomlkit
 from labsupport.environment import ROOT, downloads, failures, toml_reader, uv_settings
 from labsupport.environment.installing import StatusLine
 from tests.environment.socks_proxy import socks_proxy
-from tests.servers import serving, untrusted_certificate
+from tests.support.servers import serving, untrusted_certificate
 
 
 @pytest.fixture(autouse=True)

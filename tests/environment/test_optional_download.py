@@ -27,7 +27,7 @@ from labsupport.environment import (
 from labsupport.processes import cancellation, private_network
 from labsupport.services.commands import prefetch
 from labsupport.services.install import pins
-from tests.servers import serving
+from tests.support.servers import serving
 
 pytestmark = pytest.mark.skipif(not conda_forge.source("valkey"), reason="nothing is locked for this platform")
 

@@ -34,11 +34,11 @@ from labsupport.environment import interpreter, kernel_startup, packages, pip_se
 from labsupport.environment.failures import failure
 from labsupport.errors import SetupError
 from labsupport.lessons import catalogue
-from tests.dependencies import brought_by
 from tests.environment.conftest import wheel
 from tests.environment.socks_proxy import socks_proxy
-from tests.servers import serving, untrusted_certificate
-from tests.waiting import until
+from tests.support.dependencies import brought_by
+from tests.support.servers import serving, untrusted_certificate
+from tests.support.waiting import until
 
 try:
     import tomllib
@@ -641,7 +641,7 @@ def test_the_lower_bound_of_an_extra_is_its_locked_version_with_which_the_tests_
 def test_requirements_txt_has_exactly_the_versions_of_the_base_lock():
     listed = {entry[:3] for entry in requirements.read_lock(ROOT / "requirements.txt")}
     locked = {entry[:3] for entry in requirements.read_lock(requirements.BASE_LOCK)}
-    assert listed == locked, "run: .venv/bin/python -m tests.copy_versions"
+    assert listed == locked, "run: .venv/bin/python -m tests.support.copy_versions"
     assert re.findall(r"^-.*", (ROOT / "requirements.txt").read_text("utf-8"), re.M) == ["--editable ."]
 
 

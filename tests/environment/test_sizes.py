@@ -9,7 +9,7 @@ from labsupport import environment, services
 from labsupport.environment import program_cache, programs, sizes
 from labsupport.services.commands import prefetch
 from labsupport.services.install import jars, java, pins
-from tests import measure_sizes
+from tests.support import measure_sizes
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def bare_machine(tmp_path, monkeypatch):
 
 def test_every_part_has_a_recorded_size(bare_machine):
     parts = {sizes.BASE, *prefetch.still_missing("dev", "playwright", "site"), *measure_sizes.sources()}
-    assert parts - sizes.recorded().keys() == set(), "run: .venv/bin/python -m tests.measure_sizes"
+    assert parts - sizes.recorded().keys() == set(), "run: .venv/bin/python -m tests.support.measure_sizes"
 
 
 @pytest.mark.skipif((sys.platform, platform.machine()) != ("linux", "x86_64"), reason="needs the lock of conda-forge")

@@ -29,8 +29,8 @@ from labsupport.services.commands import prefetch
 from labsupport.services.install import pins, tools
 from labsupport.services.install.pins import Defect, Origin, Pin, ProgramMissing
 from labsupport.services.lifecycle import records
-from tests.servers import serving
-from tests.waiting import until
+from tests.support.servers import serving
+from tests.support.waiting import until
 
 DEMO = Pin(
     title="Demo",

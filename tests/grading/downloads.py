@@ -29,7 +29,7 @@ from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.submissions import reader, records
-from tests import given
+from tests.support import given
 
 MODULES = tuple(catalogue.lesson_modules()[:2])
 FIRST = "00_start_here.ipynb"

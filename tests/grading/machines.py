@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from labsupport.environment import ROOT
 from labsupport.processes import orphans
 from labsupport.processes.owned import OwnedProcess
-from tests.waiting import until
+from tests.support.waiting import until
 
 # The command line has no option for the tests' small course, so this adds it to the parsed arguments.
 WITH_LESSONS = """

@@ -10,12 +10,12 @@ import pytest
 
 from labsupport.instructor.grading.reports import comments
 from labsupport.lessons import catalogue
-from tests import given
 from tests.grading import downloads
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, UNTOUCHED, notebook, zipped
 from tests.grading.review.serving import Review
 from tests.grading.test_ungraded import FILES, without_ids
 from tests.releases.stored import tour_of
+from tests.support import given
 
 MODULES = (*catalogue.STOP_MODULES, *downloads.MODULES)
 SHOP = "lessons/examples/shop/shop.py"

@@ -14,10 +14,10 @@ from labsupport.lessons.l10_raft import raft
 from labsupport.submissions.assemble import Assembled, Pristine
 from labsupport.submissions.attempts import Part
 from labsupport.submissions.notebooks import read
-from tests import given
-from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.releases.stored import all_notebooks
+from tests.support import given
+from tests.support.judging import answer_files, misconception
 
 RAFT = "labsupport.lessons.l10_raft.raft"
 SUPPLIED = "labsupport.lessons.l18_sharded_store.supplied_raft"

@@ -20,7 +20,7 @@ from labsupport.checks.run import DEFAULT_SEED
 from labsupport.instructor.grading import grade
 from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.processes import orphans, reaper
-from tests.waiting import until
+from tests.support.waiting import until
 
 ATTACKS = grading_brokers.attacks()
 JOBS = 3

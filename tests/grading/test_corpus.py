@@ -11,7 +11,7 @@ import pytest
 
 from tests.grading.classes import sandboxed
 from tests.grading.conftest import UNTOLD
-from tests.waiting import until
+from tests.support.waiting import until
 
 OUTSIDE = dict.fromkeys(("secret", "file", "folder", "results", "marker", "port"), "1")
 

@@ -16,8 +16,8 @@ from labsupport.errors import LearnerError
 from labsupport.instructor.edition import edition, release
 from labsupport.instructor.grading import gradescope
 from labsupport.lessons import catalogue
-from tests import given
 from tests.lessons.edited_solution import full_source
+from tests.support import given
 
 LESSON = catalogue.lesson("00")
 NOTEBOOK = f"{LESSON.notebook}.ipynb"

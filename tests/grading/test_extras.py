@@ -14,7 +14,7 @@ from labsupport.lessons.l03_thrift.checks import thrift_calls
 from labsupport.node.verdict import Outcome
 from labsupport.services.install import pins
 from labsupport.view.cards import VerdictCard
-from tests.exercise_folders import FOLDERS
+from tests.support.exercise_folders import FOLDERS
 
 
 def answer_to(exercise: Exercise) -> Answer:

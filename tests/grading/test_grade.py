@@ -24,7 +24,7 @@ from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.processes import orphans
 from labsupport.submissions.assemble import Assembled
 from tests.grading.classes import graded, outcomes, sandboxed
-from tests.waiting import until
+from tests.support.waiting import until
 
 PROGRAM = """
 import pathlib, sys

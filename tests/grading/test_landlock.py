@@ -24,9 +24,9 @@ from tests.grading.classes import RIGHT, graded, outcomes, sandboxed
 from tests.grading.conftest import UNTOLD, graded_corpus, listener_on_a_low_port
 from tests.grading.test_grade import hand_in
 from tests.grading.test_sandbox import DAEMON, LATE, PAGE_TABLES, UID, ran, started
-from tests.machine import landlock_abi
 from tests.questions import authoring
-from tests.waiting import until
+from tests.support.machine import landlock_abi
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.xdist_group("landlock")
 NEWEST = 99

@@ -22,7 +22,7 @@ from labsupport.lessons import catalogue
 from labsupport.observe.child.main import unload_files, write_files
 from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.reader import Reader
-from tests.given import source_of
+from tests.support.given import source_of
 
 
 @functools.cache

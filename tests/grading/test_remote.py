@@ -32,7 +32,7 @@ from labsupport.submissions.attempts import Part
 from tests.grading.classes import RIGHT, graded, outcomes
 from tests.grading.machines import Command, forwarding
 from tests.grading.test_grade import hand_in, verdicts
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 environment.add("celery")
 

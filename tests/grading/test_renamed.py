@@ -12,9 +12,9 @@ from nbformat.v4 import new_code_cell, new_notebook
 from labsupport import cli, environment, locations
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers
-from tests import given
 from tests.grading import downloads
 from tests.notebook_tests.learner import outcomes, run
+from tests.support import given
 from tests.workspace.editions import edit, sources
 
 STORES = "tour/4_key_value_stores.ipynb"

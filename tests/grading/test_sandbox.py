@@ -20,7 +20,7 @@ from labsupport.instructor.grading.sandbox.limits import ResourceLimits
 from labsupport.lessons import catalogue
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.processes import linux, orphans
-from tests.waiting import until
+from tests.support.waiting import until
 
 UID = users.FIRST_UID + users.USERS  # This is outside the range of UIDs that graders use.
 pytestmark = pytest.mark.xdist_group("one user")  # Each test kills all processes of this user.

@@ -25,8 +25,8 @@ from labsupport.instructor.grading.sandbox import host_filter, isolation, landlo
 from labsupport.observe.child import ChildEnded
 from labsupport.processes import linux, private_network
 from tests.grading.test_sandbox import ran, started
-from tests.machine import landlock_abi
-from tests.waiting import until
+from tests.support.machine import landlock_abi
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.xdist_group("guarantees")
 

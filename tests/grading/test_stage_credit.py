@@ -11,11 +11,11 @@ from labsupport.instructor.grading.results import Mark
 from labsupport.instructor.grading.review import groups, items
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, StageResult, Verdict
-from tests import climbing
 from tests.grading import downloads, test_formats
 from tests.grading.downloads import RIGHT, UNTOUCHED
 from tests.grading.review.serving import Review
 from tests.grading.test_term import ANN
+from tests.support import climbing
 
 CASES = (("a", "passed"), ("b", "passed"), ("c", "passed"), ("d", "failed"))
 SHARES = {"Work": 0.2, "Survive": 0.6, "Harden": 0.2}

@@ -3,7 +3,7 @@
 from labsupport.submissions import linking, projects
 from labsupport.submissions.assemble import Assembled
 from labsupport.submissions.contents import ParsedNotebook
-from tests.given import ROOT
+from tests.support.given import ROOT
 
 
 def test_only_a_learners_own_file_makes_a_missing_answer_undecided():

@@ -10,8 +10,8 @@ from labsupport import cli, locations
 from labsupport.instructor.grading.intake import submissions
 from labsupport.lessons import catalogue
 from labsupport.submissions import advice
-from tests import given
 from tests.grading.test_layouts import in_folder, in_zip, notebook, on_canvas, parsed, write
+from tests.support import given
 
 NUMBERS = [lesson.number for lesson in catalogue.lessons()]
 NAMES = [lesson.notebook for lesson in catalogue.lessons()]

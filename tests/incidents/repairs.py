@@ -8,7 +8,7 @@ import pika
 from labsupport import incident
 from labsupport.incidents.catalogue import SCENARIOS
 from labsupport.node.verdict import Outcome
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def seed_of(lesson, cause):

@@ -8,7 +8,7 @@ import pytest
 from labsupport import Outcome, ServiceError
 from labsupport.incidents.catalogue import SCENARIOS
 from tests.incidents.repairs import DROP_BACKLOG, REPAIRS, alerting, reset_offsets, set_number, verdict
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECOND_TIER = {("02", "mismatched field numbers")}
 CAUSES = [(lesson, cause.name) for lesson, scenario in SCENARIOS.items() for cause in scenario.causes]

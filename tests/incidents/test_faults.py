@@ -13,7 +13,7 @@ from labsupport import Outcome
 from labsupport.incidents import faults
 from labsupport.incidents.deployment import Program
 from tests.incidents.repairs import REPAIRS, alerting, amqp_channel, verdict
-from tests.waiting import until
+from tests.support.waiting import until
 
 LOST = r"the system lost order-\d+"
 STALLED = r"Work did not resume: order-\d+"

@@ -5,9 +5,9 @@ import shutil
 import pytest
 
 from labsupport.environment.downloads import DownloadError
-from tests import given
 from tests.javascript import eslint
 from tests.selection.scripts import is_script
+from tests.support import given
 
 SCRIPTS = list(filter(is_script, given.files()))
 

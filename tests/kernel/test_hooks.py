@@ -10,7 +10,7 @@ from IPython.core.events import EventManager, available_events
 
 import labsupport
 from labsupport.kernel import hooks
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 PACKAGE = pathlib.Path(labsupport.__file__).parent
 

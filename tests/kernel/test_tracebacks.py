@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 FINALLY = "try:\n    1 / 0\nfinally:\n    closed = True"
 FAILURES = {

@@ -10,7 +10,7 @@ import psutil
 import pytest
 from testbook import testbook
 
-from tests.waiting import until
+from tests.support.waiting import until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CELL_S = 300  # the longest a cell may take on a busy machine, a check with several broker restarts

@@ -18,11 +18,11 @@ import nbformat
 import psutil
 
 from labsupport.instructor.site.recordings import SOLUTIONS_HAVE_PASSED
-from tests import given
-from tests.kernels import Kernel, lab_variables, started_kernel
 from tests.lessons.kernel import CELL_S
 from tests.lessons.shown import complaints, contradictions, text_of
-from tests.waiting import LIMIT_S
+from tests.support import given
+from tests.support.kernels import Kernel, lab_variables, started_kernel
+from tests.support.waiting import LIMIT_S
 
 WAITING_S = 0.8  # A cell that takes longer than this is one that a learner can stop.
 # The part of its usual duration after which a cell is stopped.

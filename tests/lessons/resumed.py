@@ -6,9 +6,9 @@ import dataclasses
 import json
 
 from labsupport.documents import conversion, resuming
-from tests import given
 from tests.lessons.kernel import ROOT, opened
 from tests.lessons.shown import CLAIMS, complaints, contradictions, verdicts
+from tests.support import given
 
 NOTEBOOKS = [name.removeprefix("lessons/").removesuffix(".ipynb") for name in given.notebook_names()]
 NOTEBOOKS.remove("primer")  # No link leads into the middle of it.

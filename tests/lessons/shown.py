@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 
 from labsupport.view.cards import VERDICT_MIME
-from tests.given import ROOT
+from tests.support.given import ROOT
 
 # Timing or chance can change the results of these predictions, so they are not compared with their polls' keys.
 UNCERTAIN = {"00-kill", "02-slow", "03-fastest", "03-gone", "04-race", "04-group", "04-slow", "04-kill"}

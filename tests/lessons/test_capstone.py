@@ -10,10 +10,10 @@ from labsupport.checks.run import run_check
 from labsupport.lessons import catalogue
 from labsupport.lessons.l14_order_system import live_shop
 from tests.checks.own_exercises import once_known
-from tests.climbing import answer_with
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.test_tour_live import meddle, restart_everything
-from tests.waiting import until
+from tests.support.climbing import answer_with
+from tests.support.waiting import until
 
 EXERCISE = catalogue.find("14.1")
 BORROWER = """

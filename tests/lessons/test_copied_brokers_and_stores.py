@@ -18,7 +18,7 @@ from labsupport import CeleryWorkers, Etcd, Proxy, RabbitMQ, Redis
 from labsupport.lessons.l14_order_system.pieces import write_new
 from labsupport.services import etcd_client as etcd
 from tests.lessons.copied import cell
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 FULL_AFTER_ONE = {"x-max-length": 1, "x-overflow": "reject-publish"}
 TO_DEAD = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dead"}

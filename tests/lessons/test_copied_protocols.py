@@ -15,7 +15,7 @@ from labsupport.lessons.l18_sharded_store.deployment import Deployment
 from labsupport.node.letters import letter
 from labsupport.sim.scripted import ScriptedWorld
 from tests.lessons.copied import cell
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def run_cells(lesson, *cell_ids, **given):

@@ -21,7 +21,7 @@ import pytest
 import redis
 
 from labsupport import Nats, Proxy, RabbitMQ, Redis, ZooKeeper
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "lessons" / "examples"
 AUDIT = "pubsub_audit.py"

@@ -9,7 +9,7 @@ import re
 import pytest
 
 from labsupport.lessons import catalogue
-from tests import given
+from tests.support import given
 
 # A hint marks code with backticks, or else by its form: snake_case, CamelCase or a call.
 CODE = re.compile(r"`[^`]+`|\w+_\w+|\b[A-Z][a-z]+[A-Z]\w+|\w+(?=\()")

@@ -13,10 +13,10 @@ from labsupport.lessons import catalogue
 from labsupport.services.commands import up
 from labsupport.services.network import ports
 from labsupport.view.cards import PRODUCTION
-from tests import given
 from tests.lessons.costly_sittings import COSTLY_SITTING, cell_ids
 from tests.lessons.kernel import opened, scratch  # noqa: F401
 from tests.lessons.shown import RUN_ANSWERS, complaints, contradictions, verdicts
+from tests.support import given
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 

@@ -21,7 +21,7 @@ from labsupport.lessons.l14_order_system.pieces import lead, write_new
 from labsupport.lessons.l14_order_system.shop import API_CRASHES
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 CANDIDATE = "import sys; print(7, flush=True); sys.stdin.readline()"
 

@@ -10,10 +10,10 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.view.panels.parts import LINES
-from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints
-from tests.waiting import until
+from tests.support import given
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("scratch")
 # The cells that each live cell builds on.

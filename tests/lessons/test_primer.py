@@ -11,11 +11,11 @@ from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
 from labsupport.notebook.progress import standing
 from labsupport.workspace.history import LESSON
-from tests import given
-from tests.judging import is_right
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts
 from tests.lessons.test_lessons import solved
+from tests.support import given
+from tests.support.judging import is_right
 
 NAME = "lessons/primer.ipynb"
 OUTPUTS = {

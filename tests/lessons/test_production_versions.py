@@ -14,10 +14,10 @@ from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, hints, report
 from labsupport.notebook.attempt import Attempt
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.judging import answer_in, is_right
 from tests.lessons import copied
+from tests.support import judging
+from tests.support.judging import answer_in, is_right
 
 HARDENED = [one for lesson in catalogue.lessons() for one in lesson.exercises if catalogue.production_version_of(one)]
 

@@ -12,14 +12,14 @@ from labsupport.lessons.l17_raft_project.checks import citations
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.view.cards import VerdictCard
 from tests.checks.direct import failure_of, trials
-from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
+from tests.support.exercise_folders import answer_path
 
 PROBING_CASES = {"17": "random crashes and network faults", "18": "while the nodes that they do not need stay down"}
 # This model-written server is correct while nothing restarts, which is all that 17.2 requires.
 RECOGNIZES_OWN_ENTRIES = """
 from tests.lessons.raft_reference import Reference
-from tests.exercise_folders import answer_path
+from tests.support.exercise_folders import answer_path
 
 class RaftNode(Reference):
     def on_start(self, ctx):

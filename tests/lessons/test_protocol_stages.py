@@ -7,9 +7,9 @@ import pytest
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.test_climbing import verdict_with
-from tests.climbing import EXERCISES, STAGED, WALKED, steps
+from tests.support import judging
+from tests.support.climbing import EXERCISES, STAGED, WALKED, steps
 
 judge = judging.judge
 

@@ -21,7 +21,7 @@ from labsupport.sim.explore import explore
 from labsupport.sim.world import World
 from labsupport.workloads import Setting
 from labsupport.workloads.clients import AllClients
-from tests.judging import TESTS
+from tests.support.judging import TESTS
 
 
 def methods(code: str) -> dict[str, str]:

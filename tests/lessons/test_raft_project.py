@@ -22,10 +22,10 @@ from labsupport.lessons.l17_raft_project import contract, scores
 from labsupport.lessons.l17_raft_project.checks import random_faults
 from labsupport.sim import scripted_faults
 from labsupport.sim.scripted import ScriptedWorld, StandIn
-from tests import given
-from tests.judging import TESTS, answer_files, stored_answer
 from tests.lessons.edited_solution import full_source
 from tests.lessons.raft_reference import SOURCE, Reference
+from tests.support import given
+from tests.support.judging import TESTS, answer_files, stored_answer
 
 MILESTONES = catalogue.lesson("17").exercises
 FOUND_ONLY_AT_RANDOM = TESTS / "exercises" / "17.3" / "wrong" / "unnamed-truncates-when-reordered.py"

@@ -6,7 +6,7 @@ import pytest
 
 from tests.lessons.kernel import ROOT, scratch  # noqa: F401
 from tests.lessons.rerun import opened_lesson
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("scratch")
 

@@ -19,7 +19,7 @@ from labsupport.checks.rpc import beside
 from labsupport.lessons.l02_grpc.checks.grpc_calls import channel_to, serving
 from labsupport.lessons.l02_grpc.idl import idl, methods_of
 from tests.lessons.copied import cell
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 
 def definitions(lesson, cell_id, **names):

@@ -21,7 +21,7 @@ from labsupport.lessons.l18_sharded_store.deployment import Deployment, key_in
 from labsupport.lessons.l18_sharded_store.failures import StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.groups import GroupClient, GroupMember
 from labsupport.lessons.l18_sharded_store.supplied_raft import SuppliedRaft
-from tests.judging import TESTS, answer_files, stored_answer
+from tests.support.judging import TESTS, answer_files, stored_answer
 
 ROLES = ("Controller", "Server", "Agent", "Router")
 MILESTONES = catalogue.lesson("18").exercises

@@ -11,9 +11,9 @@ import re
 import pytest
 
 from labsupport import statements
-from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, contradictions, verdicts
+from tests.support import given
 
 FURTHER = "going-further"
 MARKER_ID = re.compile(rf"sitting-\d+|{FURTHER}")

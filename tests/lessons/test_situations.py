@@ -16,7 +16,7 @@ from labsupport.lessons.l01_why_distributed.checks.broadcast import Broadcasts
 from labsupport.lessons.l01_why_distributed.checks.failure_detector import Detection
 from labsupport.lessons.l01_why_distributed.checks.unique_ids import COLLISION_FREE_SEED, MANY_REQUEST_TIMES, Ids
 from labsupport.lessons.l07_key_value.checks.register import RegisterCheck
-from tests.exercise_folders import answer_path
+from tests.support.exercise_folders import answer_path
 
 RUNS = {
     "00.1/from_a_coroutine": (Echoes, "two nodes ask many questions at once"),

@@ -21,7 +21,7 @@ from labsupport.node.messages import KNOWN
 from labsupport.sim.scripted import ScriptedWorld, StandIn
 from tests.lessons.test_copied_protocols import run_cells
 from tests.releases.notebooks import marks_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints
 from tests.lessons.test_tour import assert_as_described, cells_of
 from tests.lessons.tour_attempts import NEEDS
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("scratch")
 ACTIONS = {

@@ -10,8 +10,8 @@ from labsupport.errors import LearnerError
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
-from tests.judging import Judge, is_right
 from tests.lessons.tour_answers import MISTAKES, OTHER_DESIGNS, SLIPS, lines, source_of
+from tests.support.judging import Judge, is_right
 
 TASKS = [stop.exercises[0] for stop in catalogue.TOUR]
 

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from tests.waiting import until
+from tests.support.waiting import until
 
 # The cells that each live cell of the tour builds on.
 NEEDS = {

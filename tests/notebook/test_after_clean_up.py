@@ -6,8 +6,8 @@ import nbformat
 import pytest
 
 from labsupport.lessons import catalogue
-from tests import given
-from tests.kernels import lab_variables, started_kernel
+from tests.support import given
+from tests.support.kernels import lab_variables, started_kernel
 
 SCREEN_LINES = 30
 NOTE = "Note: `clean_up()` has stopped this notebook's servers and processes."

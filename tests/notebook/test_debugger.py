@@ -20,9 +20,9 @@ from labsupport.notebook import attempt, debugger, report
 from labsupport.view.cards import VerdictCard
 from labsupport.view.run import values
 from labsupport.view.run.viewer import RunViewer
-from tests.exercise_folders import answer_path, folder_name
-from tests.judging import answer_files, misconception, stored_answer
 from tests.lessons.edited_solution import full_source
+from tests.support.exercise_folders import answer_path, folder_name
+from tests.support.judging import answer_files, misconception, stored_answer
 
 SIMULATED = [
     exercise

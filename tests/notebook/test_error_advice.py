@@ -14,7 +14,7 @@ import pytest
 from labsupport import statements
 from labsupport.environment import kernel_startup, venv_hooks
 from labsupport.notebook import sittings
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "lessons").glob("*.ipynb"))

@@ -12,8 +12,8 @@ from labsupport.notebook import cells, hints, record
 from labsupport.submissions import notebooks
 from labsupport.view.cards import HAPPENED, as_sentence
 from tests.checks.own_exercises import once_known
-from tests.exercise_folders import FOLDERS
 from tests.notebook.test_slips import preamble
+from tests.support.exercise_folders import FOLDERS
 
 
 @pytest.fixture

@@ -20,7 +20,7 @@ from labsupport.notebook import answer_digest, cells, record
 from labsupport.notebook.slips.code import Code
 from labsupport.submissions import notebooks
 from labsupport.view.cards import VERDICT_MIME
-from tests import climbing
+from tests.support import climbing
 
 REMEDY = "Write it back."
 EXERCISE = dataclasses.replace(catalogue.find("11.1"), misconceptions={"stale": REMEDY})

@@ -11,7 +11,7 @@ import psutil
 import pytest
 
 from labsupport.notebook.interrupts import CAUSE, PROCESSES, SERVERS
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 CELL = "vscode-notebook-cell:/tour.ipynb#W1sZmlsZQ%3D%3D"
 STOP = "print('stop me', flush=True)"

@@ -6,7 +6,7 @@ from testbook import testbook
 from testbook.exceptions import TestbookRuntimeError
 
 from labsupport.kernel.tracebacks import NOTICE
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 SETUP = """
 import asyncio, os, socket, sys, traceback, nats, redis

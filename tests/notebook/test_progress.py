@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from labsupport.notebook import progress, record
-from tests import given
+from tests.support import given
 
 
 @pytest.fixture

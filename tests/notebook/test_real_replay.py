@@ -11,7 +11,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import cells, record
 from labsupport.services import Redis
 from labsupport.view.cards import PRODUCTION
-from tests.judging import TESTS
+from tests.support.judging import TESTS
 
 SOURCE = """import redis
 def store(url, number):

@@ -1,7 +1,7 @@
 """The advice for a learner who starts in the middle of a lesson reads the lesson's saved file."""
 
 from labsupport.notebook import sittings
-from tests import given
+from tests.support import given
 
 
 def test_a_lesson_can_be_read_while_jupyter_saves_it(tmp_path):

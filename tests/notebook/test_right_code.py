@@ -11,10 +11,10 @@ from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.notebook import slips
 from labsupport.notebook.slips.code import Code
-from tests.exercise_folders import FOLDERS
-from tests.judging import exercises_of
 from tests.lessons.edited_solution import full_source
 from tests.releases.stored import all_notebooks
+from tests.support.exercise_folders import FOLDERS
+from tests.support.judging import exercises_of
 
 NOTEBOOKS = [catalogue.solved_notebook(lesson) for lesson in (*catalogue.lessons(), *catalogue.UNGRADED)]
 DRAFTS = 3

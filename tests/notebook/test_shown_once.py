@@ -10,7 +10,7 @@ import sys
 import nbformat
 from nbclient import NotebookClient
 
-from tests.judging import answer_files, misconception
+from tests.support.judging import answer_files, misconception
 
 # The verdict does not matter here, so no child process is started for it.
 SETUP = """

@@ -18,9 +18,9 @@ from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
 from labsupport.notebook import cells, slips
 from labsupport.notebook.slips.code import Code, parse
-from tests.judging import answer_files, exercises_of, misconception
 from tests.lessons.edited_solution import full_source
 from tests.notebook.test_recorded_slips import EXERCISE, HEADER
+from tests.support.judging import answer_files, exercises_of, misconception
 
 SLIPS = [
     pytest.param(*line.lstrip("*").split(" | "), marks=() if line[0] == "*" else pytest.mark.long)

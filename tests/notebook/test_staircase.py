@@ -18,10 +18,10 @@ from labsupport.notebook.hints import WHAT_CHANGED
 from labsupport.submissions import records
 from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.notebooks import read
-from tests import climbing
 from tests.notebook.test_production_and_stages import EXERCISE as SIZE
 from tests.notebook.test_slips import preamble
 from tests.releases.stored import all_notebooks, files_of
+from tests.support import climbing
 
 PINGER = catalogue.find("00.2")
 as_run = TransformerManager().transform_cell

@@ -23,8 +23,8 @@ from labsupport.checks.trial import Trial
 from labsupport.lessons import catalogue
 from labsupport.node.trace import Event
 from labsupport.notebook import attempt, cells, record
-from tests.judging import answer_files
-from tests.waiting import until
+from tests.support.judging import answer_files
+from tests.support.waiting import until
 
 ROLLER = """
 from labsupport import Node

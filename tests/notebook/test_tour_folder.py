@@ -10,7 +10,7 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.notebook.slips.vocabulary import Vocabulary
 from labsupport.workspace import inventory
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 from tests.workspace.clones import write
 
 

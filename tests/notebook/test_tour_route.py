@@ -14,8 +14,8 @@ import pytest
 import labsupport
 from labsupport.lessons import catalogue
 from labsupport.notebook import progress, record
-from tests import given
-from tests.kernels import lab_variables, started_kernel
+from tests.support import given
+from tests.support.kernels import lab_variables, started_kernel
 
 ROUTE = [*catalogue.TOUR, catalogue.lesson("00")]
 PAGES = [f"{place.notebook}.ipynb" for place in ROUTE]

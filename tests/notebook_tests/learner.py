@@ -12,9 +12,9 @@ from pathlib import Path
 import yaml
 
 from labsupport.documents import edition_files
-from tests.given import ROOT
 from tests.lessons.edited_solution import full_source
-from tests.manual import PROGRAM, commands
+from tests.support.given import ROOT
+from tests.support.manual import PROGRAM, commands
 from tests.workspace.editions import edit, sources
 
 [README_COMMAND] = [words for words in commands(ROOT / "README.md") if words[:4] == [*PROGRAM, "pytest"]]

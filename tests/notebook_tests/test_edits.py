@@ -13,8 +13,8 @@ from labsupport.node.verdict import Outcome
 from labsupport.notebook import record
 from labsupport.notebook.check_command import write_starter
 from labsupport.notebook_tests.exercises import _best_result
-from tests import climbing, given
 from tests.notebook.test_slips import preamble
+from tests.support import climbing, given
 from tests.workspace.editions import edit, sources
 
 START = "00_start_here.ipynb"

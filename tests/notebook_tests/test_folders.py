@@ -11,9 +11,7 @@ import pytest
 from labsupport.documents import edition_files
 from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from tests import given
 from tests.lessons.edited_solution import full_source
-from tests.manual import DOCS, code_lines
 from tests.notebook_tests.learner import (
     README_COMMAND,
     RIGHT_WRONG_AND_NONE,
@@ -23,6 +21,8 @@ from tests.notebook_tests.learner import (
     save_right_wrong_and_no_answer,
     workflow_step,
 )
+from tests.support import given
+from tests.support.manual import DOCS, code_lines
 from tests.workspace.editions import edit, snapshot, sources
 
 PYTEST = ("-m", "labsupport", "pytest")

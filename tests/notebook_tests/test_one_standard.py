@@ -14,12 +14,12 @@ from labsupport.instructor.grading import grade
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers, exercises
 from labsupport.services.commands import prefetch
-from tests import given
-from tests.exercise_folders import folder_name
-from tests.judging import TESTS, answer_files, default_answers, misconception
 from tests.lessons import raft_reference
 from tests.lessons.edited_solution import full_source
 from tests.notebook_tests import learner
+from tests.support import given
+from tests.support.exercise_folders import folder_name
+from tests.support.judging import TESTS, answer_files, default_answers, misconception
 from tests.workspace.editions import edit, sources
 
 SECOND_TIER = ("00", "02")  # One is simulated, and one has a real server.

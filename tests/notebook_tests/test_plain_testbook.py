@@ -4,9 +4,9 @@ import shutil
 
 from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from tests.given import ROOT
-from tests.manual import commands
 from tests.notebook_tests.learner import run
+from tests.support.given import ROOT
+from tests.support.manual import commands
 from tests.workspace.editions import edit
 
 FILE = "lessons/tour/test_with_testbook.py"

@@ -9,7 +9,7 @@ import pytest
 from labsupport.observe.sweep.brake import Brake
 from labsupport.observe.sweep.crash_tap import CrashTap
 from labsupport.processes import platforms
-from tests.waiting import until
+from tests.support.waiting import until
 
 PROGRAM = """
 import signal, sys, threading

@@ -12,7 +12,7 @@ import pytest
 from labsupport.checks.answer import Answer
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.fork_server import ForkServer, WarmForkServer
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="children are forked on Linux only")
 

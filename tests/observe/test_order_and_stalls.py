@@ -16,7 +16,7 @@ from labsupport.observe.child.peer import Peer
 from labsupport.observe.wiretap import Wiretap
 from labsupport.processes import platforms, stalls
 from tests.observe.test_clock import play
-from tests.waiting import until
+from tests.support.waiting import until
 
 IDLE = "def answer(): ..."
 SOURCES = {"report": (Child, "_handle_report"), "call": (Peer, "_dispatch"), "message": (Wiretap, "_record")}

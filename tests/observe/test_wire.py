@@ -25,7 +25,7 @@ from labsupport.observe.wiretap.narrators.narrator import UNDECODED
 from labsupport.observe.wiretap.narrators.resp import RespNarrator
 from labsupport.observe.wiretap.nats import NatsDecoder
 from labsupport.observe.wiretap.resp import RespDecoder
-from tests.waiting import until
+from tests.support.waiting import until
 
 WAIT_S = 10
 

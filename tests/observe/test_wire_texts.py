@@ -16,7 +16,7 @@ from labsupport.observe.wiretap import Wiretap
 from labsupport.observe.wiretap.narrators.narrator import UNDECODED
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
-from tests.waiting import until
+from tests.support.waiting import until
 
 WAIT_S = 60
 

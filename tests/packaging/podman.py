@@ -27,8 +27,8 @@ import pytest
 
 from labsupport.processes import linux, private_network
 from labsupport.processes.owned import OwnedProcess
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.computer import ROOT
-from tests.waiting import until
 
 BASE_IMAGES = re.findall(r"^(?:FROM |COPY --from=)(\S+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
 UID = 1000

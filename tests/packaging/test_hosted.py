@@ -18,12 +18,12 @@ from packaging.requirements import Requirement
 from labsupport import Redis, watch_messages
 from labsupport.environment import requirements
 from labsupport.lessons import catalogue
-from tests.kernels import started_kernel
 from tests.lessons.kernel import opened
 from tests.lessons.shown import text_of
 from tests.lessons.test_tour import assert_as_described, cells_of, every_stop
 from tests.packaging.test_installed import ROOT, Installation, repository, scratch, uv, versions_in  # noqa: F401
-from tests.waiting import LIMIT_S, until
+from tests.support.kernels import started_kernel
+from tests.support.waiting import LIMIT_S, until
 
 COLAB = Path(__file__).with_name("colab.txt")
 # Without the constraints, pip takes the newest grpcio-tools, and replaces the host's grpcio and protobuf to suit it.

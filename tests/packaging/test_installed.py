@@ -34,11 +34,11 @@ from labsupport.environment import pip_settings, requirements
 from labsupport.instructor.grading.sandbox import sandbox
 from labsupport.lessons import catalogue
 from labsupport.services.network import ports
-from tests import given
 from tests.environment.test_lab import ask
 from tests.notebook_tests.learner import README_COMMAND, RIGHT_WRONG_AND_NONE, outcomes, save_right_wrong_and_no_answer
 from tests.releases.stored import files_of
-from tests.waiting import until
+from tests.support import given
+from tests.support.waiting import until
 from tests.workspace.editions import edit, sources
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -47,7 +47,7 @@ SOLVED = sources(ROOT / "solutions" / "00_start_here.ipynb")
 TIMEOUT_S = 900
 WRONG_ANSWER = "class Echoer(Node):\n    def on_echo(self, message, sender, ctx):\n        pass"
 
-# Like tests/independence.py, this gives the kernel ports that no other test can take while it starts.
+# Like tests/support/independence.py, this gives the kernel ports that no other test can take while it starts.
 DRAW_PORTS = """
 from jupyter_client.provisioning.local_provisioner import LocalPortCache
 from labsupport.services.network import ports

@@ -6,7 +6,7 @@ import zipfile
 import pytest
 
 from labsupport.environment import pip_settings
-from tests import lock
+from tests.support import lock
 
 PYPROJECT = """
 [project]

@@ -18,16 +18,16 @@ from labsupport.environment import container
 from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
 from labsupport.workspace.commands import DOCKER_UPDATE_ZIP
-from tests import given
-from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
 from tests.grading.review.serving import request
-from tests.machine import chromium_program
-from tests.manual import DOCS, code_lines
 from tests.packaging import podman
+from tests.support import given
+from tests.support.browsing import PAUSE_ENDLESS_ANIMATIONS
+from tests.support.machine import chromium_program
+from tests.support.manual import DOCS, code_lines
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, PATIENT, WAIT_MS
 from tests.view.in_jupyterlab.jupyter_api import JupyterApi
 from tests.view.walk import WINDOW, Learner
-from tests.waiting import until
 from tests.workspace.editions import sources
 
 RUN = "docker compose run --rm lab python3 -m labsupport"

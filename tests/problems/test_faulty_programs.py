@@ -13,8 +13,8 @@ from labsupport.instructor.edition import edition
 from labsupport.problems import faulty_programs, paper
 from labsupport.problems.faulty_programs import FAMILIES, FOLDER
 from labsupport.view.cards import prose
-from tests import judging
 from tests.problems.programs import PROBLEMS, PROGRAMS, lessons_of
+from tests.support import judging
 
 EVERY_PROGRAM = [family for family, (_, names) in FAMILIES.items() for _ in names]
 

@@ -11,7 +11,7 @@ from labsupport.lessons import catalogue
 from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.notebooks import read
 from labsupport.workspace.merge import merge
-from tests import given
+from tests.support import given
 
 
 def practice_cells(notebook):

@@ -9,8 +9,8 @@ import pytest
 from labsupport import cli, environment, practice
 from labsupport.problems import paper
 from labsupport.problems.catalogue import FAMILIES
-from tests.machine import chromium_program
 from tests.problems.programs import PROBLEMS
+from tests.support.machine import chromium_program
 
 SEED = 918273645546372819
 

@@ -4,10 +4,10 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.view.cards import VerdictCard
-from tests import judging
 from tests.checks.own_exercises import once_known
-from tests.climbing import answer_with
 from tests.problems.programs import PROGRAMS
+from tests.support import judging
+from tests.support.climbing import answer_with
 
 IN_SECOND_TIER = ("bank",)
 # These two requirements share one item of their exercise, so only the verdict's summary tells them apart.

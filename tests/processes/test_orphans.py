@@ -24,7 +24,7 @@ from tests.services.owners import (
     processes_of,
     wait_until_nothing_is_left,
 )
-from tests.waiting import until
+from tests.support.waiting import until
 
 STARTED = "start_all(*services); tell([n.pid for s in services for n in s.nodes]); time.sleep(600)"
 REDIS = "services = [Redis()]; start_all(*services)"

@@ -20,7 +20,7 @@ from labsupport.observe.child import Child, process
 from labsupport.observe.child.failures import Stuck
 from labsupport.processes import linux, orphans, platforms, reaper
 from labsupport.processes.owned import OwnedProcess
-from tests.waiting import until
+from tests.support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 # These cover simulated nodes, sockets and Celery's pool.

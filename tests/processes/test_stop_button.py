@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 # The request to stop is printed only when the main thread is inside `select`, so no later event wakes the loop.
 SETUP = """

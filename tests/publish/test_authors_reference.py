@@ -10,7 +10,7 @@ import labsupport
 from labsupport import authoring, locations
 from labsupport.instructor.api_reference.contents import FOR_AUTHORS
 from labsupport.instructor.api_reference.entries import describe
-from tests.manual import CODE_BLOCK, DOCS
+from tests.support.manual import CODE_BLOCK, DOCS
 
 
 def as_section(example):

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.given import ROOT
+from tests.support.given import ROOT
 
 FIGURES = {path.name: path.read_text("utf-8") for path in (ROOT / "lessons" / "images").glob("*.svg")}
 

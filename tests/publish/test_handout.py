@@ -18,9 +18,9 @@ from labsupport.lessons import catalogue
 from labsupport.notebook import record
 from labsupport.submissions.notebooks import Cell
 from labsupport.submissions.written import written_answers
-from tests import given
 from tests.publish.editing import cells_of
 from tests.publish.test_navigation import IDS, generated_weeks, term_file
+from tests.support import given
 from tests.test_own_exercise import NOTEBOOK, write_course
 from tests.workspace.editions import edit, sources
 from tests.workspace.test_adapted_course import run

@@ -6,9 +6,9 @@ from playwright.sync_api import expect
 
 from labsupport.instructor.lectures import deck
 from labsupport.instructor.lectures.scripts import Scripts
-from tests import given
 from tests.publish.site.conftest import WAIT_MS, chromium  # noqa: F401
 from tests.publish.test_lectures import PART_I, lecture_of, solved
+from tests.support import given
 
 SCRIPTS = Scripts()
 FONT_SIZES_PX = """Reveal.getSlides().map(slide =>

@@ -12,7 +12,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from labsupport import cli, locations
 from labsupport.environment import downloads, program_cache
 from labsupport.instructor.lectures.command import generate
-from tests import given
+from tests.support import given
 
 
 @pytest.fixture

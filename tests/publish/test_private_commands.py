@@ -19,10 +19,10 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from labsupport.documents import shipped
 from labsupport.instructor.edition import selection
-from tests import given
 from tests.packaging.test_installed import RUN_NOTEBOOK, install, uv
 from tests.publish.editing import append, change, text_cell
 from tests.publish.test_selection import code_cell, write
+from tests.support import given
 
 SECRET = re.compile(rb"PLANTED_")
 LESSON = "00_start_here.ipynb"

@@ -18,7 +18,7 @@ from labsupport.documents import conversion, edition_files
 from labsupport.errors import LabBug, LearnerError, SetupError
 from labsupport.instructor.edition import edition, inclusion, release
 from labsupport.lessons import catalogue
-from tests import given
+from tests.support import given
 
 
 def notebook(*cells: dict) -> str:

@@ -12,9 +12,9 @@ from labsupport.documents import edition_files, links, pages, shipped
 from labsupport.errors import LearnerError
 from labsupport.instructor.edition import edition, missing, selection
 from labsupport.lessons import catalogue
-from tests import given
 from tests.publish.editing import append, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
+from tests.support import given
 
 MARKED = b"### BEGIN SOLUTION"
 

@@ -8,7 +8,7 @@ import sys
 import nbformat
 
 from labsupport.environment import ROOT
-from tests.consent import consenting
+from tests.support.consent import consenting
 
 PAGE = (ROOT / "docs" / "writing-an-exercise.md").read_text("utf-8").partition("\n## Full checks\n")[0]
 MAJORITY, MAJORITY_TESTS, REDIS, ACQUIRE, ACQUIRE_TESTS = re.findall(r"```python\n(.*?)\n```", PAGE, re.S)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from labsupport import replay
-from tests.exercise_folders import answer_path
 from tests.lessons.edited_solution import full_source
+from tests.support.exercise_folders import answer_path
 
 SAVED_CALLS = {
     "17.2/unnamed-truncation-clears-vote.py": {

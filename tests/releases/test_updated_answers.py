@@ -12,10 +12,10 @@ import pytest
 from labsupport import statements
 from labsupport.documents import conversion
 from labsupport.workspace import corrections, folder, merge
-from tests import given
 from tests.lessons.kernel import ROOT, opened, scratch  # noqa: F401
 from tests.lessons.shown import complaints, verdicts
 from tests.releases.stored import LAST_RELEASE, files_of, label_of, name_of, release_of, solved_notebooks, tour_of
+from tests.support import given
 
 RELEASES = (
     "090d672",

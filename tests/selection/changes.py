@@ -26,10 +26,10 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labsupport.errors import LearnerError
-from tests.exercise_folders import EXPECTED, folder_name
 from tests.selection import scripts
 from tests.selection.sources import ROOT, code_of, files_of
 from tests.selection.usage import exercises, resolve
+from tests.support.exercise_folders import EXPECTED, folder_name
 
 TESTS = ROOT / "tests"
 OF_A_LESSON = re.compile(
@@ -39,10 +39,10 @@ OF_AN_EXERCISE = re.compile(r"tests/exercises/([^/]+)/")
 USED_BY_CHECKS = re.compile(
     r"labsupport/(checkers|checks|cluster|copying|lessons|node|observe|processes|services|sim|workloads)/"
     r"|labsupport/instructor/grading/sandbox/"
-    r"|lessons/idl/|tests/(judging\.py|exercise_folders\.py|checks/test_answers\.py)"
+    r"|lessons/idl/|tests/(support/(judging|exercise_folders)\.py|checks/test_answers\.py)"
 )
 # The dependencies and the configuration of pytest can affect any test, so they select the default tier.
-USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/(conftest|independence)\.py")
+USED_BY_ALL = re.compile(r"pyproject\.toml|labsupport/environment/\w+\.txt|tests/(conftest|support/independence)\.py")
 MANUAL_TESTS = {TESTS / "test_manual.py", TESTS / "test_tidy.py"}
 # These tests compare the exercises' folders with each other, or with the page of misconceptions.
 FOLDER_TESTS = {TESTS / "test_exercise_folders.py", TESTS / "test_suite.py", TESTS / "checks/test_misconceptions.py"}

@@ -23,8 +23,8 @@ import pytest
 
 from labsupport.environment.packages import EXTRA_OF_MODULE
 from labsupport.errors import LabError
-from tests import suite
 from tests.selection.sources import ROOT
+from tests.support import suite
 
 PREVIEW_VARIABLE = "LAB_TEST_PREVIEW"  # In the second pytest, this names the file for its result.
 TOOL_MODULES = ("axe_playwright_python", "bs4", "docutils", "jupyterlite_core", "myst_nb", "playwright", "sphinx")

@@ -11,11 +11,11 @@ import pytest
 from labsupport.cli import testing
 from labsupport.errors import LabError
 from labsupport.processes import capacity
-from tests import suite
-from tests.exercise_folders import FOLDERS
 from tests.selection import first_tier, needs
 from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.tiers import Tier, has_listed_tests, is_listed, lesson_of, paths_of, tier_of
+from tests.support import suite
+from tests.support.exercise_folders import FOLDERS
 
 PROCESSES_PER_CORE = 2.5  # Many tests mostly wait. With two per core, the cores are idle for a tenth of the time.
 PROCESS_MEMORY_MB = 1500  # This allows for a Java server or a browser beside the process itself.
@@ -160,7 +160,7 @@ def _group_of(item: pytest.Item) -> str:
 def _shared_by(item: pytest.Item) -> str:
     """Return the file or the folder whose tests share a fixture with this one, or "" if there is none."""
     fixtures = [fixture for found in item._fixtureinfo.name2fixturedefs.values() for fixture in found]
-    # Every test uses the fixtures of tests/independence.py, so grouping by those would leave all but one worker idle.
+    # Every test uses the fixtures of support/independence.py, so grouping by those would leave all but one worker idle.
     ours = [fixture for fixture in fixtures if fixture.baseid.startswith("tests/")]
     folders = [fixture.baseid for fixture in ours if fixture.scope in ("package", "session")]
     if folders:

@@ -8,12 +8,12 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# A string names a module in `python -m tests.try_answer`, in `import_module` and in the code for a child process.
+# A string names a module in `python -m tests.support.try_answer`, in `import_module` and in a child process's code.
 NAMED_IN_A_STRING = re.compile(r"\btests(?:\.\w+)+")
 NAMES_THE_MANUAL = re.compile(r'["/](README\.md|docs)["/]')
 # These tests read the manual through the package, which builds the site, the wheel and the editions from it.
 PUBLISH_THE_MANUAL = {ROOT / "tests" / folder for folder in ("packaging", "publish", "workspace")}
-ONLY_NAME_THE_MANUAL = {ROOT / "tests" / name for name in ("given.py", "selection/changes.py")}
+ONLY_NAME_THE_MANUAL = {ROOT / "tests" / name for name in ("support/given.py", "selection/changes.py")}
 
 
 @functools.cache

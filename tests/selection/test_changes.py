@@ -7,10 +7,10 @@ from unittest import mock
 import pytest
 
 from labsupport.errors import LearnerError
-from tests import given
 from tests.selection import plugin, scripts
 from tests.selection.changes import TESTS, Changes, changed_files
 from tests.selection.tiers import lesson_of
+from tests.support import given
 
 ANSWER = "exercises/07.4/wrong/merges_by_sum.py"
 

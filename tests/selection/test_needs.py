@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from labsupport.cli.testing import PREPARED_VARIABLE
-from tests import given
+from tests.support import given
 from tests.workspace.clones import commit, git
 
 # This plugin hides the extras' libraries until the stand-in for the installer has been asked for them.
@@ -67,7 +67,10 @@ FILES = {
 def course(tmp_path_factory):
     course = given.copy_course(tmp_path_factory.mktemp("course"), "tests/", "lessons/images/")
     names = [name for name in given.files() if name.startswith("tests/selection/") and "/test_" not in name]
-    names += ["tests/conftest.py", "tests/independence.py", "tests/suite.py"]
+    names += [
+        "tests/conftest.py",
+        *(f"tests/support/{one}.py" for one in ("exercise_folders", "independence", "suite")),
+    ]
     files = {name: (given.ROOT / name).read_bytes() for name in names}
     git(course, "init")
     git(course, "config", "user.name", "Test")

@@ -6,15 +6,15 @@ import sys
 
 import pytest
 
-from tests.judging import answer_files, exercises_of
 from tests.selection import first_tier
 from tests.selection.sources import ROOT
+from tests.support.judging import answer_files, exercises_of
 
 STORED = "tests/checks/test_answers.py::test_a_stored_answer_gets_its_expected_verdict"
 WITH_A_STAND_IN_JUDGE = """
 from unittest import mock
 import pytest
-from tests import judging
+from tests.support import judging
 
 judging.Judge = mock.MagicMock()
 judge = judging.judge

@@ -10,7 +10,7 @@ import pytest
 
 from tests.selection import sample
 from tests.selection.sources import ROOT, reads_manual
-from tests.servers import serving
+from tests.support.servers import serving
 
 CONFTEST = """
 from labsupport.cli import testing

@@ -8,9 +8,9 @@ import sys
 import pytest
 
 from labsupport.lessons import catalogue
-from tests.exercise_folders import FOLDERS
 from tests.selection.sample import Candidate, sample, sizes
 from tests.selection.sources import ROOT
+from tests.support.exercise_folders import FOLDERS
 
 OF_FORMATS = (
     "tests/grading/test_formats.py",

@@ -20,7 +20,7 @@ from typing import Any
 
 import psutil
 
-from tests.waiting import until
+from tests.support.waiting import until
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 CLUSTERS = "services = [Nats(nodes=3), Redis(nodes=3), RabbitMQ(nodes=3), Etcd(nodes=3)]"

@@ -17,7 +17,7 @@ import sys
 from labsupport.processes import linux
 from labsupport.services import Proxy
 from labsupport.services.network import packets
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 CLIENT_HOST = "10.0.0.1"
 SERVER_HOST = "10.0.0.2"

@@ -14,7 +14,7 @@ from labsupport.errors import LearnerError, ServiceError
 from labsupport.notebook import outages
 from labsupport.processes import platforms
 from labsupport.services import CeleryWorkers, RabbitMQ, Redis, running_services, start_all
-from tests.waiting import until
+from tests.support.waiting import until
 
 WAIT_S = 90.0
 # `hold` appends its process ID to the file "ran", and then waits until the file "go" exists.

@@ -9,7 +9,7 @@ import pytest
 from labsupport.errors import ServiceError
 from labsupport.services import Etcd
 from labsupport.services.probes import NotYet, http
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def encoded(text):

@@ -8,7 +8,7 @@ from labsupport.errors import ServiceError
 from labsupport.instructor.grading.execution.server_pool import Servers
 from labsupport.services import Cassandra, Gearman, Redis, start_all
 from labsupport.services.network import ports
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 
 @pytest.fixture(autouse=True)

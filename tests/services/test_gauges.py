@@ -8,7 +8,7 @@ import pytest
 
 from labsupport import Etcd, LearnerError, Nats, RabbitMQ
 from labsupport.services.probes import NotYet
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def wait_for(gauge, wanted: dict[str, int]) -> None:

@@ -14,7 +14,7 @@ from labsupport.errors import ServiceError
 from labsupport.notebook import outages
 from labsupport.services import Gearman
 from labsupport.services.probes import NotYet
-from tests.waiting import until
+from tests.support.waiting import until
 
 WAIT_S = 60.0
 # This worker prints each job's data and returns it reversed. It never finishes a job that contains "poison".

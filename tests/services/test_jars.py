@@ -16,7 +16,7 @@ from labsupport.environment import downloads
 from labsupport.errors import SetupError
 from labsupport.services.install import jars
 from labsupport.services.install.pins import Pin
-from tests.servers import serving, untrusted_certificate
+from tests.support.servers import serving, untrusted_certificate
 
 PIN = Pin("Example", "1.0")
 FILES = {f"org/{name}/1.0/{name}-1.0.jar": name.encode() * 1000 for name in "abcdef"}

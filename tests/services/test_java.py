@@ -20,7 +20,7 @@ from labsupport.processes import cancellation, free_memory
 from labsupport.services import Cassandra, Kafka, ZooKeeper
 from labsupport.services.install import jars, java
 from labsupport.services.lifecycle import jvm
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -19,7 +19,7 @@ from labsupport.services import Kafka
 from labsupport.services.kafka import FEATURES
 from labsupport.services.probes import NotYet, kafka
 from tests.services.owners import joined, listeners_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 REFUSED = (KafkaError.NOT_ENOUGH_REPLICAS, KafkaError.NOT_ENOUGH_REPLICAS_AFTER_APPEND, KafkaError._MSG_TIMED_OUT)
 

@@ -33,7 +33,7 @@ from labsupport.services.lifecycle.node import ServiceNode
 from labsupport.services.network import ports
 from labsupport.services.probes import resp
 from tests.services.owners import listeners_of, processes_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 ALL = [Nats, Redis, RabbitMQ, Etcd]
 # These services are slow to start, so few tests use them.

@@ -9,7 +9,7 @@ import pytest
 
 from labsupport.errors import ServiceError
 from labsupport.services import Nats
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def run(coroutine):

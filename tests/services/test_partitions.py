@@ -16,7 +16,7 @@ from labsupport.services import Etcd, Gearman, Nats, Redis
 from labsupport.services.lifecycle.partitions import Peers
 from labsupport.services.probes import NotYet, http, resp
 from labsupport.services.probes.nats import NatsConnection
-from tests import waiting
+from tests.support import waiting
 
 WAIT_S = 60.0
 

@@ -22,7 +22,7 @@ from labsupport.services import RabbitMQ, erlang, kafka, thrift
 from labsupport.services.install import pins
 from labsupport.services.lifecycle import external
 from labsupport.services.lifecycle.jvm import MavenService
-from tests import copy_versions
+from tests.support import copy_versions
 
 ROOT = Path(__file__).resolve().parents[2]
 KINDS = {kind.pin.system: kind for kind in services.kinds()}
@@ -195,7 +195,9 @@ def test_every_pinned_wheel_has_the_version_of_the_lock():
 @pytest.mark.parametrize("name", copy_versions.FILES)
 def test_the_copies_of_the_versions_are_up_to_date(name):
     text = (ROOT / name).read_text("utf-8")
-    assert copy_versions.with_versions(text, PINS.values()) == text, "run: .venv/bin/python -m tests.copy_versions"
+    assert copy_versions.with_versions(text, PINS.values()) == text, (
+        "run: .venv/bin/python -m tests.support.copy_versions"
+    )
 
 
 def test_a_new_version_reaches_every_copy_and_changes_nothing_else():

@@ -15,9 +15,9 @@ from labsupport.environment.program_cache import InstallError
 from labsupport.errors import LearnerError, ServiceError
 from labsupport.observe.wiretap import Wiretap
 from labsupport.services.install import pins
-from tests import other_user
 from tests.services.owners import Owner
-from tests.waiting import until
+from tests.support import other_user
+from tests.support.waiting import until
 
 SEGMENTS = Path("/proc/sysvipc/shm")
 

@@ -21,7 +21,7 @@ from labsupport.errors import LearnerError
 from labsupport.processes import platforms
 from labsupport.services import Etcd, Proxy, Redis
 from labsupport.services.probes import http
-from tests.waiting import until
+from tests.support.waiting import until
 
 WAIT_S = 20.0
 # A test waits this long to see that no data arrives. A slow machine can hide late data, but cannot cause a failure.

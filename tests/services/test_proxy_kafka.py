@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, ElectionType, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from labsupport.services import Kafka, Proxy
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.filterwarnings("error:Clients can bypass")
 SILENCE_S = 1.0  # A slow machine can hide a late acknowledgement, but cannot cause a failure.

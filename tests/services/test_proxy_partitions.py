@@ -15,10 +15,10 @@ from labsupport.processes import platforms
 from labsupport.services import Proxy
 from labsupport.services.network import packets
 from labsupport.services.network.relay import KEPT_BYTES
-from tests import machine
 from tests.services.partition_outcomes import enable_keepalive, receive
-from tests.suite import IPROUTE, NFTABLES
-from tests.waiting import LIMIT_S, until
+from tests.support import machine
+from tests.support.suite import IPROUTE, NFTABLES
+from tests.support.waiting import LIMIT_S, until
 
 ROOT = Path(__file__).resolve().parents[2]
 drops_packets = pytest.mark.skipif(platforms.PORTABLE, reason="only Linux can drop a socket's packets")

@@ -15,7 +15,7 @@ import redis
 from labsupport import services
 from labsupport.services import Nats, Proxy, Redis, RedisCluster, Service
 from labsupport.services.network.discovery import systems
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 pytestmark = pytest.mark.filterwarnings("error:Clients can bypass")
 

@@ -15,7 +15,7 @@ from labsupport.formats import version_numbers
 from labsupport.services import erlang
 from labsupport.services import rabbitmq as rabbitmq_module
 from tests.services.owners import processes_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 QUORUM = {"x-queue-type": "quorum"}

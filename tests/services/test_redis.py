@@ -11,7 +11,7 @@ import redis
 from labsupport.services import Redis
 from labsupport.services.lifecycle import node
 from labsupport.services.redis import PRIMARY
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture(scope="module")

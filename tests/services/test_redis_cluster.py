@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from labsupport import LearnerError, RedisCluster, ServiceError
-from tests.waiting import until
+from tests.support.waiting import until
 
 # On a busy machine, the nodes can briefly consider each other to have failed.
 CLUSTER_DOWN = (redis.exceptions.ClusterDownError,)

@@ -9,7 +9,7 @@ import psutil
 import pytest
 
 from labsupport import services
-from tests import other_user
+from tests.support import other_user
 
 
 def assert_secret(service, secret):

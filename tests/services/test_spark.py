@@ -15,8 +15,8 @@ import pytest
 from labsupport.errors import ServiceError, SetupError
 from labsupport.services import Spark, running_services, spark
 from labsupport.services.install import java
-from tests import other_user
-from tests.waiting import until
+from tests.support import other_user
+from tests.support.waiting import until
 
 WAIT_S = 180.0
 SETTINGS = {"spark_sql_shuffle_partitions": 7}

@@ -38,9 +38,9 @@ from labsupport.services.install import tools
 from labsupport.services.lifecycle import choice, default_address, records
 from labsupport.services.lifecycle.operator_tool import ELSEWHERE, Invocation
 from labsupport.services.probes import NotYet, http
-from tests import other_user
-from tests.kernels import lab_variables, started_kernel
-from tests.waiting import LIMIT_S, until
+from tests.support import other_user
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import LIMIT_S, until
 
 
 class Shell:

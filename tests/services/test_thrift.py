@@ -11,7 +11,7 @@ import pytest
 from labsupport.environment import programs
 from labsupport.errors import LearnerError, SetupError
 from labsupport.services import thrift
-from tests.waiting import until
+from tests.support.waiting import until
 
 SHOP = """
 namespace py store.api

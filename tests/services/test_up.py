@@ -21,7 +21,7 @@ from labsupport.services.commands import prefetch, up
 from labsupport.services.install import jars, java, pins
 from labsupport.services.probes import http, resp
 from tests.selection.sources import libraries_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 WAIT_S = 60.0

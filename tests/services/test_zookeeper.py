@@ -13,7 +13,7 @@ from labsupport.errors import ServiceError
 from labsupport.notebook import outages
 from labsupport.services import ZooKeeper
 from tests.services.owners import listeners_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @contextlib.contextmanager

@@ -14,7 +14,7 @@ from labsupport.documents import shipped, versions
 from labsupport.instructor.edition import selection
 from labsupport.instructor.site import scene_cells
 from labsupport.lessons import catalogue
-from tests import given
+from tests.support import given
 
 COMMAND = ".venv/bin/python -m tests.support.records"
 IS_FORK = (given.ROOT / selection.LIST).exists()

@@ -13,7 +13,7 @@ import redis
 
 from labsupport import LearnerError, services
 from labsupport.testing.fault_lab import FaultLab
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.filterwarnings("error:.*hit nothing")
 

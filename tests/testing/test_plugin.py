@@ -12,8 +12,8 @@ import pytest
 
 from labsupport.observe.crash_points import LOCAL_EFFECTS
 from labsupport.processes import platforms
+from tests.support.waiting import until
 from tests.testing import trees
-from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 CONFTEST = ROOT / "lessons" / "examples" / "conftest.py"

@@ -11,8 +11,8 @@ import pytest
 
 from labsupport import LearnerError, Redis
 from labsupport.processes import platforms
+from tests.support.waiting import until
 from tests.testing import trees
-from tests.waiting import until
 
 LISTEN = "import socket, sys, time; s = socket.create_server(('127.0.0.1', int(sys.argv[1]))); time.sleep(900)"
 

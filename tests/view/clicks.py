@@ -11,10 +11,10 @@ import runpy
 from labsupport.checks.run import all_cases
 from labsupport.lessons import catalogue
 from labsupport.sim.stepping import Repeatable
-from tests.exercise_folders import folder_name
 from tests.lessons.edited_solution import RELEASE, TESTS
 from tests.lessons.patched_raft import RIGHT_ANSWERS
 from tests.releases.stored import notebook_of
+from tests.support.exercise_folders import folder_name
 
 SEEDS = range(1, 6)
 

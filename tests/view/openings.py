@@ -16,8 +16,8 @@ from labsupport.node.verdict import Verdict
 from labsupport.notebook.debugger import view_failure
 from labsupport.view.run.recording import Recording
 from labsupport.view.run.viewer import RunViewer
-from tests.exercise_folders import folder_name
-from tests.judging import TESTS, Judge, stored_answer
+from tests.support.exercise_folders import folder_name
+from tests.support.judging import TESTS, Judge, stored_answer
 
 WORD = re.compile(r"[\w-]+")
 TIME = re.compile(r"\b(?:at|until) (\d+(?:\.\d+)?) s\b")

@@ -14,7 +14,7 @@ import pytest
 from labsupport import LiveChart, RabbitMQ
 from labsupport.view.charts import live_chart, live_picture
 from labsupport.view.charts.readings import described
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class Tank:

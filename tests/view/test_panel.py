@@ -11,8 +11,8 @@ import pytest
 
 from labsupport import Cassandra, Etcd, Kafka, LearnerError, Nats, Panel, RabbitMQ, Redis, ZooKeeper
 from labsupport.view.panels.cluster_map import Row, drawing
+from tests.support.waiting import until
 from tests.view.runs import Servers
-from tests.waiting import until
 
 SAYS = {
     Etcd: r"term \d+, log \d+",

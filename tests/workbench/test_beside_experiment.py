@@ -12,9 +12,9 @@ from labsupport import Node, Panel, Sliders, World
 from labsupport.view import open_views
 from labsupport.view.charts.readings import Readings
 from labsupport.view.panels.performance import GENERATED_CELL_ID
-from tests.kernels import lab_variables, started_kernel
 from tests.lessons.kernel import ROOT
-from tests.waiting import LIMIT_S, until
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import LIMIT_S, until
 
 SETUP = """
 import time, redis, ipywidgets

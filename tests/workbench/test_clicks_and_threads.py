@@ -5,8 +5,8 @@ import collections
 import pytest
 
 from labsupport.processes.widget_callbacks import THREAD_NOTE
-from tests.kernels import lab_variables, started_kernel
-from tests.waiting import LIMIT_S
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import LIMIT_S
 
 SETUP = """
 import concurrent.futures, sys, threading, ipykernel, ipywidgets

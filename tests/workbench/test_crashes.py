@@ -22,8 +22,8 @@ from labsupport.observe.sweep.brokers import Delay, rebalance_delays, redelivery
 from labsupport.observe.wiretap import WireEvent
 from labsupport.observe.wiretap.events import Caption
 from labsupport.processes import platforms
-from tests.kernels import Output, lab_variables, started_kernel
-from tests.manual import DOCS, code_blocks
+from tests.support.kernels import Output, lab_variables, started_kernel
+from tests.support.manual import DOCS, code_blocks
 
 
 @pytest.fixture

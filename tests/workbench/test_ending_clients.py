@@ -12,8 +12,8 @@ from labsupport import Panel, Proxy, spawn
 from labsupport.view import open_views
 from labsupport.view.charts.readings import Readings
 from labsupport.view.panels import system_target
-from tests.kernels import lab_variables, started_kernel
-from tests.waiting import until
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import until
 
 BLOCKED = """import threading
 from labsupport import Panel, clean_up

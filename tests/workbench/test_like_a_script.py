@@ -16,7 +16,7 @@ import pytest
 from labsupport import load_thrift, spawn
 from labsupport.workbench.call import Call
 from labsupport.workbench.launching import AlternatingForkServers
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 from tests.workbench import ordinary_programs
 
 SCRIPT = pathlib.Path(ordinary_programs.__file__)

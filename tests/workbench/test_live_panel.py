@@ -18,8 +18,8 @@ from labsupport.observe.patching import wrapping
 from labsupport.view import open_views
 from labsupport.view.charts import readings, strips
 from labsupport.view.panels import experiment
-from tests.kernels import lab_variables, started_kernel
-from tests.waiting import until
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import until
 
 
 @pytest.fixture(autouse=True)

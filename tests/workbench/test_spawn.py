@@ -14,9 +14,9 @@ import redis
 from labsupport import LearnerError, Redis, ServiceError, spawn
 from labsupport.processes import platforms
 from labsupport.workbench.process import stop_processes
-from tests.kernels import lab_variables, started_kernel
 from tests.lessons.kernel import opened
-from tests.waiting import LIMIT_S, until
+from tests.support.kernels import lab_variables, started_kernel
+from tests.support.waiting import LIMIT_S, until
 
 
 def expect_sleep_after(process, line):

@@ -14,7 +14,7 @@ import redis
 from labsupport import Kafka, PostgreSQL, Proxy, Redis, spawn, watch_messages
 from labsupport.observe.wiretap.lenient import LenientTap, Messages, running_servers
 from labsupport.processes import platforms
-from tests.kernels import lab_variables, started_kernel
+from tests.support.kernels import lab_variables, started_kernel
 
 
 def texts(watch):

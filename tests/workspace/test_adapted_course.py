@@ -15,9 +15,9 @@ import pytest
 from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.notebook import record
-from tests import given
-from tests.consent import consenting
 from tests.publish.editing import cells_of, change, delete, text_cell
+from tests.support import given
+from tests.support.consent import consenting
 from tests.workspace.editions import sources
 
 LESSONS = [catalogue.lesson("00"), catalogue.lesson("01")]

@@ -20,7 +20,7 @@ from labsupport.instructor.edition import edition, release
 from labsupport.lessons import catalogue
 from labsupport.workspace import carry_over, commands, merge
 from labsupport.workspace.folder import opened
-from tests import given
+from tests.support import given
 from tests.workspace.clones import commit, git, with_solutions, write
 from tests.workspace.editions import ANSWER, FIRST, LESSON, SECOND, edit, sources
 

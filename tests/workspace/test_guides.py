@@ -9,9 +9,9 @@ import sys
 import pytest
 
 from labsupport.environment import ROOT
-from tests import given
 from tests.grading.downloads import FIRST, zipped
-from tests.manual import DOCS, PROGRAM, code_blocks, commands
+from tests.support import given
+from tests.support.manual import DOCS, PROGRAM, code_blocks, commands
 from tests.workspace.clones import commit, git, write
 from tests.workspace.editions import LESSON, edit, sources
 

@@ -7,7 +7,7 @@ import pytest
 from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
 from labsupport.workspace.folder import opened
-from tests import given
+from tests.support import given
 from tests.workspace.clones import commit, git, update, with_solutions
 from tests.workspace.editions import ANSWER, FIRST, LESSON, SECOND, edit, sources
 from tests.workspace.test_distribution import run_update

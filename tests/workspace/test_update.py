@@ -17,8 +17,8 @@ from labsupport.documents import conversion, versions
 from labsupport.errors import LearnerError, SetupError
 from labsupport.workspace import carry_over, commands, corrections, definitions, merge
 from labsupport.workspace.folder import opened
-from tests.given import path as unedited
 from tests.releases.stored import files_of
+from tests.support.given import path as unedited
 from tests.workspace import clones
 from tests.workspace.clones import write
 from tests.workspace.editions import ANSWER, FIRST, IDL, LESSON, OTHER_LESSON, SECOND, edit, notebook, snapshot, sources

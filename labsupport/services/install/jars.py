@@ -22,7 +22,7 @@ MAVEN_CENTRAL = "https://repo.maven.apache.org/maven2"
 # This environment variable can hold the URL of a Maven mirror, for machines that cannot reach Maven Central.
 REPOSITORY = "LAB_MAVEN_URL"
 LOCK = Path(__file__).with_name("jars.txt")
-REGENERATE = ".venv/bin/python -m tests.lock_jars"
+REGENERATE = ".venv/bin/python -m tests.support.lock_jars"
 
 
 def repository() -> str:

@@ -7,7 +7,7 @@ import pathlib
 import re
 from typing import Any, NamedTuple
 
-from tests import given
+from tests.support import given
 
 EXERCISE, CELL = "12.2", "x-12-2"
 NOTEBOOK = given.path("lessons/12_work_queues.ipynb")

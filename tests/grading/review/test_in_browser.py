@@ -11,7 +11,7 @@ from labsupport.files import locked
 from tests.grading import model_lms
 from tests.grading.downloads import FIRST, HEADER, PARTLY, RIGHT, UNJUDGED, notebook, run, zipped
 from tests.grading.review.serving import fields, request, served
-from tests.machine import chromium_program
+from tests.support.machine import chromium_program
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, WAIT_MS
 
 MARKUP = "</textarea></pre><i id=injected>"

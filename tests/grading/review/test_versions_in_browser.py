@@ -9,8 +9,8 @@ from playwright.sync_api import expect, sync_playwright
 from tests.grading import resubmitting
 from tests.grading.resubmitting import FULL, POLICY, THIN, Version
 from tests.grading.review.serving import served
-from tests.machine import chromium_program
 from tests.questions.authoring import labsupport
+from tests.support.machine import chromium_program
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, WAIT_MS
 
 PUNCTUAL = [Version("ann", 9, prose=THIN), Version("ann", 9, "wrong", lesson="61"), Version("bob", 9, "right", FULL)]

@@ -9,8 +9,8 @@ from playwright.sync_api import expect, sync_playwright
 
 from tests.grading.review.serving import served
 from tests.grading.review.test_prose import pasted, picture
-from tests.machine import chromium_program
 from tests.questions.authoring import answered, grade, labsupport, save, solution, text
+from tests.support.machine import chromium_program
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, WAIT_MS
 
 NAME = "61_essay.ipynb"

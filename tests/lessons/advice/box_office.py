@@ -10,7 +10,7 @@ from cassandra.policies import FallthroughRetryPolicy, RoundRobinPolicy
 from cassandra.protocol import ErrorMessage
 from cassandra.query import SimpleStatement
 
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 # `RequestExecutionException` covers `Unavailable` and the coordinator's timeouts.
 TEMPORARY_ERRORS = (RequestExecutionException, OperationTimedOut, NoHostAvailable, ConnectionException)

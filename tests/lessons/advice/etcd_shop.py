@@ -6,7 +6,7 @@ import threading
 import time
 
 from labsupport.services import etcd_client as etcd
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 
 def read_balance(url):

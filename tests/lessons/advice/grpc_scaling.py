@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
 TYPE_A = b"\x00\x01"

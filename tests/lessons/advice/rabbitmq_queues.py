@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pika
 
 from tests.lessons.copied import cell
-from tests.waiting import until
+from tests.support.waiting import until
 
 PERSISTENT = pika.BasicProperties(delivery_mode=pika.DeliveryMode.Persistent)
 QUORUM = {"x-queue-type": "quorum"}

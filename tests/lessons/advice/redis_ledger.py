@@ -6,7 +6,7 @@ import uuid
 
 import redis
 
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 SERVER_SETTINGS = {
     "appendonly": "yes",

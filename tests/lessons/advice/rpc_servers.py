@@ -7,7 +7,7 @@ import sys
 import time
 from pathlib import Path
 
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 ROOT = Path(__file__).resolve().parents[3]
 CERTIFICATE = Path("certificate.pem")

@@ -5,7 +5,7 @@ import pytest
 
 from labsupport import RabbitMQ
 from tests.lessons.advice.rabbitmq_queues import advised_arguments, declare
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.long
 JOBS = [b"1", b"2", b"3", b"4", b"5"]

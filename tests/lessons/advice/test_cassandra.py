@@ -15,7 +15,7 @@ import pytest
 
 from labsupport import Cassandra, Proxy
 from labsupport.services.cassandra import RELAY_HOST
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = [
     pytest.mark.long,

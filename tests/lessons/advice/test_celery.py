@@ -11,7 +11,7 @@ import redis
 
 from labsupport import CeleryWorkers, RabbitMQ, Redis
 from tests.lessons.copied import cell
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 (CONFIGURATION,) = re.findall(r"```python\n(.*?)```", cell("13", "sitting-1-end"), re.DOTALL)
 

@@ -9,8 +9,8 @@ from labsupport.lessons import catalogue
 from labsupport.lessons.l08_stores.checks.payment import may_be_stale
 from labsupport.observe.wiretap import WireEvent
 from tests.checks.own_exercises import once_known
-from tests.judging import Judge, is_right
 from tests.lessons.copied import cell
+from tests.support.judging import Judge, is_right
 
 # This wraps the reference solution, which needs no read, in a search for the transfer's record.
 READS_FIRST = """

@@ -12,7 +12,7 @@ from labsupport.services import etcd as etcd_service
 from labsupport.services import etcd_client as etcd
 from tests.lessons.advice.etcd_shop import Shop, book_once, read_balance, write_if_unchanged
 from tests.lessons.test_rpc_and_messaging_advice import definitions
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.xdist_group("advice-etcd")
 

@@ -19,7 +19,7 @@ from labsupport.lessons.l02_grpc.checks.grpc_calls import channel_to, serving
 from labsupport.lessons.l02_grpc.idl import idl, methods_of
 from tests.lessons.advice.rpc_servers import ROOT, Process, fault, make_certificate
 from tests.lessons.test_rpc_and_messaging_advice import definitions
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 
 def status_of(method, request, **options):

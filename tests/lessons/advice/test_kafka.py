@@ -14,7 +14,7 @@ from labsupport import Kafka
 from labsupport.checks.rpc import beside
 from labsupport.services import kafka as kafka_service
 from tests.lessons.test_rpc_and_messaging_advice import definitions
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 ROOT = Path(__file__).parents[3]
 

@@ -4,7 +4,7 @@ import pytest
 
 from labsupport import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 
 def test_a_watch_reports_a_compaction_and_a_broken_connection():

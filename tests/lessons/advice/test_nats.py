@@ -11,7 +11,7 @@ from nats.js.errors import APIError
 
 from labsupport import Nats
 from tests.lessons.advice import nats_billing
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 
 def in_event_loop(test):

@@ -17,10 +17,10 @@ from labsupport.node.verdict import Outcome
 from labsupport.services.etcd_client import read
 from labsupport.view.cards import VerdictCard
 from tests.checks.own_exercises import once_known
-from tests.climbing import answer_with
 from tests.lessons.advice.rabbitmq_queues import DELIVERIES, QUORUM, advised_arguments, connect, count, declare
 from tests.lessons.copied import cell
-from tests.waiting import LIMIT_S, until
+from tests.support.climbing import answer_with
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.xdist_group("advice-outbox")
 

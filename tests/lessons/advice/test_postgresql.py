@@ -21,7 +21,7 @@ from labsupport import PostgreSQL, Redis
 from labsupport.lessons.l15_transactions.process import run_in_process
 from tests.lessons.copied import cell
 from tests.lessons.test_rpc_and_messaging_advice import definitions
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 TIME_LIMITS = "?connect_timeout=2&options=-c%20lock_timeout%3D500ms"
 

@@ -30,7 +30,7 @@ from tests.lessons.advice.rabbitmq_queues import (
     inspect,
 )
 from tests.lessons.copied import cell
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 from tests.workspace.editions import sources
 
 pytestmark = pytest.mark.xdist_group("advice-rabbitmq")

@@ -13,7 +13,7 @@ from labsupport.services import rabbitmq
 from labsupport.services.etcd_client import put, read, write_new
 from tests.lessons.advice import rabbitmq_shop
 from tests.lessons.advice.rabbitmq_queues import DELIVERIES, advised_arguments, connect, count, declare, inspect
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 MAX_LENGTH = 5
 DEFAULT_NET_TICKTIME_S = 60

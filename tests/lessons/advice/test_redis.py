@@ -10,7 +10,7 @@ import redis
 
 from labsupport import Redis
 from tests.lessons.advice.redis_ledger import SERVER_SETTINGS, Ledger
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.xdist_group("advice-redis")
 

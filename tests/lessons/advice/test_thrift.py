@@ -17,7 +17,7 @@ from labsupport import Proxy, course_file, find_thrift_compiler, free_port, load
 from labsupport.checks.rpc import beside
 from tests.lessons.advice.rpc_servers import CERTIFICATE, Process, fault, make_certificate
 from tests.lessons.advice.thrift_checklist import IDL, load_api, server_context, solution
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 
 @pytest.fixture

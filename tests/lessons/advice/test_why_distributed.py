@@ -5,7 +5,7 @@ import redis
 
 from labsupport import Proxy, Redis
 from labsupport.checks.rpc import beside
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 
 @pytest.mark.parametrize(("has_key", "count"), [(False, 2), (True, 1)])

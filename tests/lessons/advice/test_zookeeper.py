@@ -15,7 +15,7 @@ from labsupport.services import zookeeper as zookeeper_service
 from labsupport.services.lifecycle.jvm import write_properties
 from pytest_labsupport import fault_lab  # noqa: F401
 from tests.lessons.test_rpc_and_messaging_advice import definitions
-from tests.waiting import LIMIT_S, until
+from tests.support.waiting import LIMIT_S, until
 
 pytestmark = pytest.mark.xdist_group("advice-zookeeper")
 

@@ -14,7 +14,7 @@ from labsupport.lessons.l02_grpc.checks.grpc_calls import channel_to, serving
 from labsupport.lessons.l02_grpc.idl import KINDS, handler_of, idl, methods_of
 from tests.lessons.copied import cell
 from tests.lessons.statement_examples.solved_cell import reference
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 PHRASES = {"en": "Hello", "es": "Hola"}
 

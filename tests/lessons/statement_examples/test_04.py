@@ -9,7 +9,7 @@ from nats.aio.msg import Msg
 
 from tests.lessons.statement_examples.solved_cell import reference
 from tests.lessons.test_rpc_and_messaging_advice import with_jetstream
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 pytestmark = pytest.mark.long
 

@@ -13,9 +13,9 @@ import nbformat
 
 from labsupport.instructor.site.lite import course_wheel, runtime
 from labsupport.lessons import catalogue
-from tests import given
-from tests.exercise_folders import FOLDERS
-from tests.judging import TESTS
+from tests.support import given
+from tests.support.exercise_folders import FOLDERS
+from tests.support.judging import TESTS
 
 PROGRAM = pathlib.Path(__file__).with_name("inside_pyodide.py")
 START = """async program => {

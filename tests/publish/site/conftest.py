@@ -18,8 +18,8 @@ from collections.abc import Callable
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
-from tests.machine import chromium_program
+from tests.support.browsing import PAUSE_ENDLESS_ANIMATIONS
+from tests.support.machine import chromium_program
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 LESSONS = "00,10"

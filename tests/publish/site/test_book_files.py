@@ -19,8 +19,8 @@ from labsupport.instructor.site.book.scripts import SharedScripts
 from labsupport.lessons import catalogue
 from labsupport.lessons.l10_raft.raft import Raft
 from labsupport.processes import garbage
-from tests import given
 from tests.publish.site import links
+from tests.support import given
 
 MAX_PAGE_BYTES = 1_000_000
 LESSON_PAGES = ["lessons/00_start_here.html", "lessons/10_raft.html"]

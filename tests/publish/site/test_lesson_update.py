@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 from labsupport.browser import lesson_update
 from labsupport.documents import conversion
 from labsupport.instructor.site import lite
-from tests import given
 from tests.publish.site.lite_notebook import POLL_INTERVAL_MS, LiteNotebook
 from tests.releases.stored import files_of
+from tests.support import given
 
 NAME = "00_start_here.ipynb"
 ANSWER = 'greeting = "héllo 🙂 \\n"  # My answer'

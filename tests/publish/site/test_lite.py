@@ -17,11 +17,11 @@ from labsupport.environment import ROOT
 from labsupport.instructor.site import redaction
 from labsupport.instructor.site.lite import wording
 from labsupport.lessons import catalogue
-from tests.judging import answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.publish.site.lite_notebook import NOTEBOOK, POLL_INTERVAL_MS, LiteNotebook, text_of, verdict_in
+from tests.support.judging import answer_files, misconception
+from tests.support.waiting import until
 from tests.view.walk import WINDOW, Learner
-from tests.waiting import until
 
 MAX_FIRST_LESSON_BYTES = 20_000_000
 START_TIMEOUT_MS = 600_000  # The kernel compiles IPython when it starts, which takes minutes on a very busy machine.

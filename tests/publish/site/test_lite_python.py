@@ -5,11 +5,11 @@ import pytest
 
 from labsupport.checks.in_process import NEEDS_PROCESSES
 from labsupport.lessons import catalogue
-from tests import given
-from tests.judging import TESTS, answer_files, misconception
 from tests.lessons.edited_solution import full_source
 from tests.problems.fingerprint import fingerprint
 from tests.publish.site.bare_pyodide import bare_pyodide
+from tests.support import given
+from tests.support.judging import TESTS, answer_files, misconception
 
 pytestmark = pytest.mark.long  # In the second tier, test_lite.py solves lesson 00 in this Python.
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises if not exercise.needs_servers]

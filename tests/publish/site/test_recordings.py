@@ -19,7 +19,7 @@ from labsupport import locations
 from labsupport.errors import LabError
 from labsupport.instructor.site import recordings, redaction, scene_cells
 from labsupport.lessons import catalogue
-from tests.waiting import until
+from tests.support.waiting import until
 
 SOLUTION_LINE = "return sum(number * number for number in numbers) if 1 < 2 else None"
 EXERCISE = f"""

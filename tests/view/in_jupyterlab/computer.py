@@ -16,8 +16,8 @@ from typing import Any
 
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.network import ports
-from tests import given
-from tests.waiting import until
+from tests.support import given
+from tests.support.waiting import until
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 ADDRESS = re.compile(r"(http://127\.0\.0\.1:\d+/\S*token=\w+\S*)\s")

@@ -18,8 +18,8 @@ from playwright.sync_api import Error as PageError
 from playwright.sync_api import expect, sync_playwright
 
 from labsupport.view.cards import VERDICT_MIME
-from tests.browsing import PAUSE_ENDLESS_ANIMATIONS
-from tests.machine import chromium_program
+from tests.support.browsing import PAUSE_ENDLESS_ANIMATIONS
+from tests.support.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer
 from tests.view.in_jupyterlab.newcomer import installed
 from tests.view.walk import POLL_INTERVAL_MS

@@ -23,7 +23,7 @@ sys.path.insert(0, str(ROOT))
 
 from labsupport.node.trace import Trace  # noqa: E402
 from labsupport.view.spacetime.picture import SpaceTime  # noqa: E402
-from tests.suite import BROWSERS  # noqa: E402
+from tests.support.suite import BROWSERS  # noqa: E402
 
 ROUNDS = 5
 FIRST_PAINT = """async html => {

@@ -19,7 +19,7 @@ from typing import Any
 import nbformat
 import pytest
 
-from tests import given, other_user
+from tests.support import given, other_user
 from tests.view.in_jupyterlab.computer import configure, serving
 from tests.view.in_jupyterlab.jupyter_api import JupyterApi
 

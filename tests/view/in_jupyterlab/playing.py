@@ -13,7 +13,7 @@ from playwright.sync_api import expect, sync_playwright
 from labsupport.lessons import catalogue
 from tests.lessons.shown import complaints
 from tests.lessons.tour_attempts import NEEDS
-from tests.machine import chromium_program
+from tests.support.machine import chromium_program
 from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.conftest import CHROMIUM_OPTIONS, LAB_SETTINGS, WAIT_MS, NotebookPage, write_notebook
 

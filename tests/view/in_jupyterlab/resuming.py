@@ -5,8 +5,8 @@ import os
 
 from playwright.sync_api import expect
 
+from tests.support.waiting import until
 from tests.view.walk import PANEL
-from tests.waiting import until
 
 LESSON = "07_key_value.ipynb"
 OWN_CELLS = {"4e5f6a7b": "raise SystemError('only a try')"}

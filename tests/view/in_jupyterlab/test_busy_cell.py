@@ -7,8 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from labsupport.view.panels import live
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.playing import Player, cells_of
-from tests.waiting import until
 
 RETRY = """def retry(call):
     while True:

@@ -3,8 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.playing import play_fixture  # noqa: F401
-from tests.waiting import until
 
 pytestmark = pytest.mark.long
 NEEDS = "setup tell save-then-tell play-shop"

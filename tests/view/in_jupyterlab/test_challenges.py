@@ -6,8 +6,8 @@ import psutil
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.playing import Player, play_fixture  # noqa: F401
-from tests.waiting import until
 
 
 def test_more_workers_empty_the_list_and_the_keyboard_controls_them(play):

@@ -7,7 +7,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 from labsupport.lessons import catalogue
-from tests import climbing
+from tests.support import climbing
 from tests.view.in_jupyterlab.conftest import PATIENT
 from tests.view.walk import Learner
 

@@ -18,9 +18,9 @@ from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.results import Learner, Mark, Paper, Results
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from tests.exercise_folders import answer_path
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, run
-from tests.judging import stored_answer
+from tests.support.exercise_folders import answer_path
+from tests.support.judging import stored_answer
 
 CONTRAST = """tag => {
     const canvas = document.createElement('canvas').getContext('2d', {willReadFrequently: true});

@@ -6,7 +6,7 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from tests import given
+from tests.support import given
 from tests.view.walk import PANEL, Learner
 
 LAPTOP = {"width": 1366, "height": 768}

@@ -7,8 +7,8 @@ import pytest
 
 from labsupport.lessons import catalogue
 from labsupport.services.network import ports
-from tests import given
-from tests.waiting import until
+from tests.support import given
+from tests.support.waiting import until
 
 # For one cause of each incident: the server that an earlier notebook has left, and what the runbook's tools show.
 INCIDENTS = {

@@ -7,8 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.lessons.shown import verdicts
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.playing import Player, cells_of
-from tests.waiting import until
 
 # For each notebook: the button that injects a fault, the reader's cell, and a part of its output.
 QUESTIONS = {

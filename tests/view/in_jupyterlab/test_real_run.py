@@ -6,8 +6,8 @@ import nbformat
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
-from tests.judging import TESTS
 from tests.lessons.edited_solution import full_source
+from tests.support.judging import TESTS
 from tests.view.walk import WINDOW, Learner
 
 EARLY_ACK = TESTS / "exercises" / "12.1" / "wrong" / "ack_before_work.py"

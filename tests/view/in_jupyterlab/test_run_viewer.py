@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from labsupport.notebook import report
 from labsupport.view.run import recorder
 from labsupport.view.run.viewer import RunViewer
-from tests.exercise_folders import answer_path
+from tests.support.exercise_folders import answer_path
 from tests.view import clicks
 from tests.view.in_jupyterlab.test_spacetime import settled
 from tests.view.test_failure_evidence import recording_of

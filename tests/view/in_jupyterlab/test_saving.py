@@ -12,10 +12,10 @@ import requests
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 from playwright.sync_api import expect
 
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.computer import Computer, address_of
 from tests.view.in_jupyterlab.test_walk import NO_TIMED_SAVES, add_notebook_7
 from tests.view.walk import AT_REST, PANEL, WINDOW, Learner
-from tests.waiting import until
 
 DOT = ".lm-TabBar-tab.jp-mod-dirty"
 KERNELS = "window.jupyterapp.serviceManager.kernels"

@@ -8,9 +8,9 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.waiting import until
 from tests.view.in_jupyterlab.computer import Computer
 from tests.view.in_jupyterlab.conftest import LAB_SETTINGS
-from tests.waiting import until
 
 pytestmark = pytest.mark.long
 

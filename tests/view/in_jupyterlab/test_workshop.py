@@ -9,9 +9,9 @@ import nbformat
 
 from labsupport.instructor.edition import edition
 from labsupport.lessons import catalogue
-from tests.manual import DOCS, commands
 from tests.notebook_tests.learner import TOUR_TASKS, outcomes, workflow_step
 from tests.releases.stored import tour_of
+from tests.support.manual import DOCS, commands
 from tests.view.in_jupyterlab.computer import serving
 from tests.view.in_jupyterlab.jupyter_api import JupyterApi
 from tests.view.in_jupyterlab.newcomer import AS_LEARNER, NO_PINGS

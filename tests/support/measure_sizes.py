@@ -1,4 +1,4 @@
-"""Regenerate the sizes that `fetch` and `test` announce: ``.venv/bin/python -m tests.measure_sizes``.
+"""Regenerate the sizes that `fetch` and `test` announce: ``.venv/bin/python -m tests.support.measure_sizes``.
 
 Run it on Debian for x86-64, which has every source. It installs the extras into .venv, and each program into a
 temporary folder.
@@ -20,7 +20,7 @@ from labsupport.services import thrift
 from labsupport.services.commands import missing_parts
 from labsupport.services.install import jars, java
 from labsupport.services.lifecycle.jvm import MavenService
-from tests.dependencies import brought_by
+from tests.support.dependencies import brought_by
 
 NEVER_ANNOUNCED = ("java", "etcd")  # These extras are a maintainer's tool and a last resort.
 

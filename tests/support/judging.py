@@ -34,10 +34,10 @@ from labsupport.submissions.notebooks import read
 from labsupport.view.cards import HAPPENED, VerdictCard, as_sentence
 from labsupport.view.citations import label_and_text
 from labsupport.view.climb import Climb
-from tests.exercise_folders import FOLDERS, answer_path, expected, expected_by_folder, folder_name
 from tests.lessons.edited_solution import full_source
+from tests.support.exercise_folders import FOLDERS, answer_path, expected, expected_by_folder, folder_name
 
-TESTS = pathlib.Path(__file__).resolve().parent
+TESTS = pathlib.Path(__file__).resolve().parents[1]
 SIDE_BY_SIDE = 4  # Several checks can share a core, because they mostly wait for other processes.
 
 

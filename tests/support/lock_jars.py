@@ -1,4 +1,4 @@
-"""Regenerate the list of the Java systems' JAR files: ``.venv/bin/python -m tests.lock_jars``.
+"""Regenerate the list of the Java systems' JAR files: ``.venv/bin/python -m tests.support.lock_jars``.
 
 jgo resolves the dependencies as Maven would. It skips a POM that it cannot download, so review the difference, and run
 the system's lessons before you commit it.

@@ -12,7 +12,7 @@ from pathlib import Path
 from jupyter_client.manager import KernelManager
 
 from labsupport.environment import lab
-from tests.waiting import LIMIT_S
+from tests.support.waiting import LIMIT_S
 
 
 @dataclasses.dataclass

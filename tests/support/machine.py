@@ -8,7 +8,7 @@ import pytest
 
 from labsupport.environment import programs
 from labsupport.instructor.grading.sandbox import confinement
-from tests.suite import BROWSERS
+from tests.support.suite import BROWSERS
 
 
 def chromium_program() -> str:

@@ -1,4 +1,4 @@
-"""Try an answer from a file, as the tests do: ``.venv/bin/python -m tests.try_answer 12.1 FILE [--repeat 20]``."""
+"""Try a file's answer as the tests do: ``.venv/bin/python -m tests.support.try_answer 12.1 FILE [--repeat 20]``."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from typing import Any
 
 from labsupport.environment import toml_reader
 
-FOLDERS = Path(__file__).resolve().parent / "exercises"
+FOLDERS = Path(__file__).resolve().parents[1] / "exercises"
 KINDS = ("right", "wrong", "production", "steps", "base")
 EXPECTED = "expected.toml"
 

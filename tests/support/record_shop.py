@@ -1,4 +1,4 @@
-"""Record the README's animation of the tour's real shop in Chromium: ``.venv/bin/python -m tests.record_shop``."""
+"""Record the README's animation of the tour's shop in Chromium: ``.venv/bin/python -m tests.support.record_shop``."""
 
 import base64
 import io
@@ -6,7 +6,7 @@ import itertools
 
 from PIL import Image
 
-from tests.given import ROOT
+from tests.support.given import ROOT
 from tests.view.in_jupyterlab.playing import open_shop
 
 TARGET = ROOT / "lessons" / "images" / "shop.gif"

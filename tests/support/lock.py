@@ -1,4 +1,4 @@
-"""Regenerate both locks and requirements.txt from pyproject.toml: ``.venv/bin/python -m tests.lock``.
+"""Regenerate both locks and requirements.txt from pyproject.toml: ``.venv/bin/python -m tests.support.lock``.
 
 Every package keeps its locked version unless its range excludes it, or ``--upgrade`` names it.
 """
@@ -17,9 +17,9 @@ from uv import find_uv_bin
 
 from labsupport.environment import ROOT, pip_settings, requirements
 from labsupport.files import write_atomically
-from tests import copy_versions
+from tests.support import copy_versions
 
-COMMAND = ".venv/bin/python -m tests.lock"
+COMMAND = ".venv/bin/python -m tests.support.lock"
 
 
 def resolve(project: Path, previous: str, *options: str) -> str:

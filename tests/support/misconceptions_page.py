@@ -1,4 +1,4 @@
-"""Generate the instructors' page of misconceptions: ``.venv/bin/python -m tests.misconceptions_page``."""
+"""Generate the instructors' page of misconceptions: ``.venv/bin/python -m tests.support.misconceptions_page``."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 from labsupport.checks.exercise import Exercise
 from labsupport.lessons import catalogue
-from tests.exercise_folders import FOLDERS
+from tests.support.exercise_folders import FOLDERS
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "solutions" / "MISCONCEPTIONS.md"
 HEAD = """# Mistakes that the checks know
 

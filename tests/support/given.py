@@ -18,7 +18,7 @@ from labsupport.documents import conversion, edition_files
 from labsupport.instructor.edition import glossary
 from labsupport.lessons import catalogue
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 TEMPORARY = tempfile.gettempdir()  # A test may change TMPDIR, and then expect its folder to stay empty.
 SOURCE_FOLDERS = ("examples", "idl", "images")
 

@@ -11,8 +11,8 @@ import json
 from labsupport.documents import conversion
 from labsupport.lessons import catalogue
 from labsupport.submissions.assemble import Pristine
-from tests.exercise_folders import FOLDERS, answer_path, expected
-from tests.judging import answer_in
+from tests.support.exercise_folders import FOLDERS, answer_path, expected
+from tests.support.judging import answer_in
 
 EXERCISES = [exercise for lesson in catalogue.lessons() for exercise in lesson.exercises]
 STAGED = [exercise for exercise in EXERCISES if exercise._staircase]
