@@ -34,7 +34,29 @@ def crash_at_every_message(
 
     The first run has no crash, and gives the expected result. The job's messages are tried first, and then those of
     start-up, polls and heartbeats. If the sweep could not test the whole job, it is inconclusive and says why.
-    Below the table, a diagram shows the first fault's messages before the crash and after the restart.
+    Below the table, a diagram shows the first fault's messages before the crash and after the restart. It omits
+    handshakes, declarations and heartbeats, and keeps about 30 messages of a long run. Unless the sweep has passed, the
+    running servers' logs go into the folder that the table names.
+
+    The program is killed just before each message arrives, beginning with the messages nearest to the change of the
+    result. A Redis transaction counts as one request, and so does a series of declarations. If the job ends with a
+    request that gets no reply, such as an acknowledgement, the program is also killed just after that. If the job has a
+    local effect, such as a write to a file, further crashes follow each acknowledgement and publication, and the end of
+    the work. If the first run differs from later ones, for example because it loads a script, the sweep tests the later
+    ones.
+
+    After a crash, the program is restarted once. The sweep watches `result` until the program has made no progress for
+    `recovery_s`, and also waits for Kafka's rebalance and JetStream's redelivery. A run is limited to two minutes plus
+    six times `recovery_s`. If JetStream's ``ack_wait`` or ``backoff``, or Kafka's ``session.timeout.ms``, withholds the
+    job for that long, the sweep stops and names the setting. Shorten it for the test, because the sweep never forces a
+    redelivery. If the program binds to a JetStream consumer without reading its configuration, the sweep waits for
+    JetStream's default of 30 seconds or for `recovery_s`. It is inconclusive if the job has not come by then, or if the
+    restarted program exits before the redelivery.
+
+    The sweep can overlook that a crash came too late if it cannot call `result` during a run: with `idle_s`, with a
+    lasting connection in `result`, and on macOS while any such connection is open. It detects a connection that
+    bypasses it only on Linux, only to one of the course's servers or to one in your own process, and only while no
+    other program that you started with `spawn` or ``fault_lab`` is running.
 
     Args:
         function, arguments, options: The program, as for `spawn`. A process that `spawn` has started with the same
