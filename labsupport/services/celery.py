@@ -110,6 +110,10 @@ class CeleryWorkers(Service):
         lessons=("13",),
     )
     clients = ("celery",)
+    bypass_warning = (
+        "the running Celery workers and workers.connect(app) use the broker and the result backend directly. "
+        "Create a proxy for each first, and start CeleryWorkers(broker=broker_proxy.url, backend=backend_proxy.url)."
+    )
     starts_without_extra = False
     no_leader = "all workers are equal and consume from the same queue"
 

@@ -32,6 +32,7 @@ from labsupport.processes import orphans, reaper, server_user, tool_launchers
 from labsupport.processes.owned import OwnedProcess
 from labsupport.services.install import tools as native_tools
 from labsupport.services.install.pins import Origin, Pin
+from labsupport.services.lifecycle.default_address import Default
 from labsupport.services.lifecycle.node import ServiceNode, environment
 from labsupport.services.lifecycle.operator_tool import ELSEWHERE, Invocation, ServiceWithTool, option, target_at
 from labsupport.services.lifecycle.records import ServerRecord
@@ -109,6 +110,7 @@ class PostgreSQL(ServiceWithTool):
     room_mb = 60
     tools = tool_launchers.TOOLS["PostgreSQL"]
     tool = tools[0]
+    _tool_address = Default(default_port, "-h ?|--host[ =]|host=|(?=postgres(?:ql)?://)", "-p ?|--port[ =]|port=")
 
     def __init__(self, nodes: int = 1, *, port: int | None = None, superuser: bool = False) -> None:
         super().__init__(nodes, port=port)

@@ -6,6 +6,7 @@ import itertools
 
 from labsupport.errors import LearnerError
 from labsupport.services.lifecycle.node import ServiceNode, Vitals
+from labsupport.services.network.discovery.redis import REDIS_CLUSTER
 from labsupport.services.probes import NotYet, patient, resp
 from labsupport.services.redis import Redis
 
@@ -33,6 +34,8 @@ class RedisCluster(Redis):
     """
 
     no_leader = "each primary serves its own hash slots: call .owner_of(key)"
+
+    bypass_warning = REDIS_CLUSTER
 
     def __init__(self, nodes: int = 3, *, partitions: bool = False) -> None:
         super().__init__(nodes, partitions=partitions)

@@ -101,6 +101,10 @@ class Spark(JavaService):
         lessons=("13",),
     )
     default_port = 7077
+    bypass_warning = (
+        "a Spark driver and its executors connect to each other directly. "
+        "Call .pause() or .kill() on spark.master or on a worker in spark.nodes instead."
+    )
     starts_without_extra = False
     java_versions = (17, 25)
     java_module = "jdk.incubator.vector"  # Spark requires this module, which minimal Java runtimes omit.

@@ -6,6 +6,8 @@ import asyncio
 import random
 import socket
 import struct
+import subprocess
+import sys
 import warnings
 
 import nats
@@ -13,7 +15,7 @@ import pytest
 import redis
 
 from labsupport import services
-from labsupport.services import Nats, Proxy, Redis, RedisCluster, Service
+from labsupport.services import Nats, Proxy, Redis, RedisCluster
 from labsupport.services.network.discovery import systems
 from tests.support.waiting import LIMIT_S
 
@@ -27,10 +29,20 @@ def assert_warns(node, remedy):
         assert [each.filename for each in caught if each.category is RuntimeWarning] == [__file__]
 
 
-def test_every_system_declares_whether_its_clients_stay_behind_a_proxy():
-    exported = [getattr(services, name) for name in dir(services)]
-    kinds = {kind.__name__ for kind in exported if isinstance(kind, type) and issubclass(kind, Service)}
-    assert kinds - {"Service"} == set(systems.SYSTEMS), f"add a row to SYSTEMS in {systems.__name__}"
+@pytest.mark.parametrize(("scheme", "port"), [("amqp", 5672), ("gearman", 4730), ("http", 2379), ("other", 0), ("", 0)])
+def test_a_url_without_a_port_gets_that_of_its_systems_class(scheme, port):
+    assert systems.default_port(scheme) == port
+
+
+def test_a_proxy_for_a_url_with_a_port_imports_no_other_system():
+    code = """
+import socket, sys
+from labsupport import Proxy
+with socket.create_server(("127.0.0.1", 0)) as server, Proxy(f"nats://127.0.0.1:{server.getsockname()[1]}"):
+    print(*sys.modules)
+"""
+    loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
+    assert [name for name in services.SYSTEMS.values() if f"labsupport.services.{name}" in loaded] == ["nats"]
 
 
 def test_each_of_several_hosts_gets_a_port_of_the_proxy():

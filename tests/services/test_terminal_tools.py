@@ -363,8 +363,8 @@ def test_the_default_address_gets_a_line_of_advice_and_is_not_replaced(kind, lin
     monkeypatch.setattr(kind, "_invocation", stand_in)
     assert lines_of_advice(20000) == is_default
     assert lines_of_advice() == 0
-    external = record_of(kind, "a notebook", [default_address.DEFAULTS[kind.pin.system].port])
-    assert default_address.advice(line.split(), [external]) == ""
+    external = record_of(kind, "a notebook", [kind._tool_address.port])
+    assert default_address.advice(kind._tool_address, line.split(), [external]) == ""
 
 
 def test_a_cell_of_an_editors_kernel_has_the_courses_python_and_tools(tmp_path):

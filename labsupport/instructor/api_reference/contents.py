@@ -1,6 +1,6 @@
 """List the names that make up the public API."""
 
-from labsupport import authoring
+from labsupport import authoring, services
 
 # The names that `labsupport` exports, by topic.
 TOPICS = {
@@ -14,9 +14,8 @@ TOPICS = {
     "Real processes": "Cluster private_directory",
     "Histories and consistency": "History Operation Ending linearizable Linearizable transactions",
     "Services": (
-        "Cassandra open_session CeleryWorkers DynamoDB Etcd Gearman Kafka Nats PostgreSQL RabbitMQ Redis "
-        "RedisCluster Spark ZooKeeper start_all running_services server_url Proxy load_thrift find_thrift_compiler "
-        "serve_in_background"
+        f"{' '.join(services.SYSTEMS)} RedisCluster open_session start_all running_services server_url Proxy "
+        "load_thrift find_thrift_compiler serve_in_background"
     ),
     "Workbench": "spawn free_port watch_messages crash_at_every_message clean_up",
     "Views": "SpaceTime drawn Logs Sliders Panel HistoryPicture HashRing Latencies LiveChart Assignment Table",

@@ -71,10 +71,11 @@ def _invocation(tool: str, arguments: list[str]) -> Invocation:
     target = kind._target(arguments, os.environ)
     servers = records.read(kind.pin.system)
     is_elsewhere = target and not any(server.only(target) for server in servers)
+    advice = default_address.advice(kind._tool_address, arguments, servers)
     if is_elsewhere and not kind._target(arguments, {}):
         print(f"(Your environment variables name the server that {tool} uses.)", file=sys.stderr)
     # With a variable such as PGHOST, leaving out the address would lead to that variable's server.
-    elif is_elsewhere and not kind._target([], os.environ) and (advice := default_address.advice(arguments, servers)):
+    elif is_elsewhere and not kind._target([], os.environ) and advice:
         print(advice, file=sys.stderr, flush=True)
     if is_elsewhere or " ".join(arguments) in kind._help_arguments:
         return kind._invocation(tool, arguments, None, os.environ)

@@ -23,21 +23,9 @@ class Default(NamedTuple):
     before_port: str = ""
 
 
-DEFAULTS = {
-    "cassandra": Default(7199, "-h |--host[ =]", "-p |--port[ =]"),
-    "etcd": Default(2379, "--endpoints[ =]"),
-    "kafka": Default(9092, r"--bootstrap-server[ =]|bootstrap\.servers="),
-    "postgresql": Default(5432, "-h ?|--host[ =]|host=|(?=postgres(?:ql)?://)", "-p ?|--port[ =]|port="),
-    "rabbitmq": Default(5672, "(?:-n |--node[ =])(?=rabbit@)"),
-    "redis": Default(6379, "-[hu] ", "-p "),
-    "zookeeper": Default(2181, "-server "),
-}
-
-
-def advice(arguments: Sequence[str], servers: Sequence[ServerRecord]) -> str:
+def advice(default: Default, arguments: Sequence[str], servers: Sequence[ServerRecord]) -> str:
     """Return a line of advice if the arguments name the default address and none of one system's `servers` has it."""
-    default = DEFAULTS.get(servers[0].system) if servers else None
-    if default is None or not _is_named(default, " ".join(arguments)):
+    if not servers or not _is_named(default, " ".join(arguments)):
         return ""
     if any(server.only(str(default.port)) for server in servers):  # Docker Compose's servers can have it.
         return ""

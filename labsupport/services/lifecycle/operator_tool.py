@@ -38,6 +38,7 @@ class ServiceWithTool(Service):
 
     tools: tuple[str, ...]  # These are the tools' names, as the system's documentation spells them.
     tool: str  # This is the main one, which messages use as their example.
+    _tool_address: default_address.Default  # This is how the system's manual tells a tool where the server is.
     _help_arguments: tuple[str, ...] = ("--help", "--version")  # Each of these alone needs no server.
 
     @classmethod
@@ -80,7 +81,7 @@ class ServiceWithTool(Service):
             record = self._record(home)
             target = self._target(arguments, {})
             server = record.only(target) if target else record
-            if server is None and (advice := default_address.advice(arguments, [record])):
+            if server is None and (advice := default_address.advice(self._tool_address, arguments, [record])):
                 print(advice, flush=True)
             _run(command, self._invocation(tool, arguments, server, {}), home, timeout_s)
         except SetupError as error:

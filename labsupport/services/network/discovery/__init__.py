@@ -1,6 +1,6 @@
 """Keep a client behind a `Proxy` although its server advertises other addresses, or report that this is impossible.
 
-    systems           declares how the clients of each system find their servers
+    systems           identifies the system at an address, and returns the warning that its class declares
     kafka, nats       replace the advertised addresses in a connection with addresses of the proxy
     kafka_responses   locates the addresses in one Kafka response
     redis             notices a client that asks for addresses

@@ -5,8 +5,15 @@ from __future__ import annotations
 import re
 
 from labsupport.services.network.discovery import Filter
-from labsupport.services.network.discovery.systems import REDIS_CLUSTER, REDIS_SENTINEL
 
+REDIS_CLUSTER = (
+    "a Redis Cluster client connects directly to the node that owns each key. "
+    "Call cluster.owner_of(key).pause() instead."
+)
+REDIS_SENTINEL = (
+    "a sentinel gives its clients the Redis primary's own address. "
+    "Call redis.leader().pause() instead, or connect a plain client through Proxy(redis.leader())."
+)
 # A command is an array ("*2") of strings, each of which follows its length ("$7").
 QUERIES = {
     REDIS_CLUSTER: re.compile(rb"\*2\r\n\$7\r\nCLUSTER\r\n\$\d\r\n(SLOTS|SHARDS|NODES)\r\n", re.IGNORECASE),
