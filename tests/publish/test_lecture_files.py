@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 import subprocess
 
@@ -10,6 +11,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from labsupport import cli, locations
+from labsupport.documents import versions
 from labsupport.environment import downloads, program_cache
 from labsupport.instructor.lectures.command import generate
 from tests.support import given
@@ -116,3 +118,15 @@ def test_without_a_network_a_deck_uses_the_cache_or_says_what_it_lacks(lesson, t
     generate([lesson], tmp_path)
     assert capsys.readouterr().err == ""
     assert 'src="https://' not in deck.read_text("utf-8")
+
+
+@pytest.mark.parametrize(("text", "copies"), [("generated", []), ("edited", ["edited"])])
+def test_a_deck_of_2_0_0_is_backed_up_only_if_it_was_edited(lesson, tmp_path, text, copies):
+    deck = tmp_path / "lectures" / "lecture_05.slides.html"
+    deck.parent.mkdir()
+    deck.write_text(text)
+    deck.with_name(".generated.json").write_text(json.dumps({deck.name: versions.digest(b"generated")}))
+    assert generate([lesson], tmp_path) == 0
+    append(lesson, "A correction")
+    assert generate([lesson], tmp_path) == 0
+    assert [path.read_text() for path in tmp_path.glob("backups/*/lectures/*")] == copies

@@ -32,7 +32,7 @@ from labsupport import formats
 from labsupport.documents import backups
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.instructor.grading import format_8, journal, ownership, recoding
+from labsupport.instructor.grading import format_8, journal, outputs, recoding
 from labsupport.instructor.grading.intake import instructor, table_text
 from labsupport.instructor.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
@@ -70,7 +70,7 @@ def opened(folder: Path) -> Iterator[journal.Journal]:
 def prepared(folder: Path) -> journal.Journal:
     """Migrate a results folder that the caller has locked, and return its journal."""
     found = _format_of(folder)
-    ownership.claim_folder(folder)
+    outputs.claim_folder(folder)
     if found < formats.RESULTS.current:
         with disk_errors_explained("migrating the results folder", folder):
             _migrate(folder, found)

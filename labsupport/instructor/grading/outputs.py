@@ -1,64 +1,89 @@
-"""Copy the instructor's work to backups/ before a later run replaces or deletes it as an output.
+"""Name the grader's outputs, which every run replaces or deletes, and keep the instructor's own files safe from that.
 
-That work is a table that was edited since the last run, or a file that was saved under an output's name. Pages and
-archives are known only by name, because nobody edits them, and reading a term's worth would slow down every run.
+The grader starts in a folder only if no file there has the name of an output of the whole term. From then on, `Guard`
+copies a table that was edited since the last run, and a file that was saved under an output's name. Pages and archives
+are known only by name, because nobody edits them, and reading a term's worth would slow down every run.
 """
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable, Mapping
+import contextlib
+import stat
+from collections.abc import Iterable
 from pathlib import Path
 
-from labsupport.documents import backups, versions
-from labsupport.files import write_atomically
-from labsupport.instructor.grading import ownership, record_paths
-from labsupport.instructor.grading.reports import exports, pages, tables
-from labsupport.instructor.grading.reports.upload import some
+from labsupport.errors import LearnerError
+from labsupport.instructor.generated import Guard, digest_of
+from labsupport.instructor.grading import journal, record_paths
+from labsupport.instructor.grading.reports import canvas, exports, pages, register, tables
+
+TERM_OUTPUTS = (
+    pages.FOLDER,
+    record_paths.DOWNLOADS,
+    record_paths.STAMPS,
+    "index.html",
+    "grades.csv",
+    tables.JSON_FILE,
+    register.HISTORY,
+    register.SUBMISSIONS,
+    canvas.TOTALS,
+)
+
+
+def claim_folder(folder: Path) -> None:
+    """Prepare a folder for its first run, and close it to other users. A folder that has a record is left as it is.
+
+    Raises:
+        LearnerError: The folder holds a file that grading would replace or delete.
+    """
+    if (folder / journal.FILE_NAME).exists() or (folder / record_paths.LEDGER).exists():
+        return
+    for_gradescope = sorted(folder.glob(f"{tables.GRADESCOPE_FOLDER}/*.json"))
+    names = [*TERM_OUTPUTS, *(str(path.relative_to(folder)) for path in for_gradescope)]
+    if found := [name for name in names if (folder / name).exists()]:
+        raise LearnerError(
+            f"Grading would replace {', '.join(found)} in {folder}, which the grader did not create.",
+            do="rename or move what is yours, or choose another folder for the results",
+        )
+    _close_to_others(folder)
+
+
+def _close_to_others(folder: Path) -> None:
+    """Remove the permissions of other users. The group keeps its own, because assistants share a folder through it."""
+    # Some file systems have no permissions, and only a folder's owner may change them.
+    with contextlib.suppress(OSError):
+        mode = stat.S_IMODE(folder.stat().st_mode)
+        is_everyones = mode & stat.S_ISVTX and mode & stat.S_IWOTH  # Closing /tmp would break the machine.
+        if mode & stat.S_IRWXO and not is_everyones:
+            folder.chmod(mode & ~stat.S_IRWXO)
 
 
 def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
     """Copy the outputs that differ from what `remember` saw. Return a warning that names them, if there are any."""
-    changed = _changed(folder, _present(folder, assignments))
-    warnings = [_back_up(folder, changed)] if changed else []
-    # If this run is interrupted, the next one must not mistake its new pages for the instructor's.
-    write_atomically(folder / record_paths.OUTPUTS, "", durable=False)
-    return warnings
+    guard = Guard(folder, record_paths.OUTPUTS, folder)
+    present = _present(folder, assignments)
+    if not guard.listed and (folder / tables.JSON_FILE).exists():
+        # An earlier release or an interrupted run has left no record, so any of its tables may have been edited.
+        guard.listed = dict.fromkeys(present, "")
+    message = guard.back_up_changed(present)
+    guard.record({})  # If this run is interrupted, the next one must not mistake its new pages for the instructor's.
+    return [f"{message} To change a mark, use the review or changes.csv."] if message else []
 
 
 def remember(folder: Path, assignments: Iterable[str]) -> None:
     """Record the outputs that a run has just written."""
-    write_atomically(folder / record_paths.OUTPUTS, json.dumps(_present(folder, assignments)), durable=False)
-
-
-def _changed(folder: Path, present: Mapping[str, str]) -> list[str]:
-    try:
-        known = dict(json.loads((folder / record_paths.OUTPUTS).read_bytes()))
-    except (FileNotFoundError, ValueError, TypeError):
-        # An earlier release or an interrupted run has left no record, so any of its tables may have been edited.
-        has_outputs = (folder / tables.JSON_FILE).exists()
-        known = dict.fromkeys(present, "") if has_outputs else {}
-    return [name for name, digest in present.items() if known.get(name) != digest]
-
-
-def _back_up(folder: Path, names: list[str]) -> str:
-    """Copy files of the results folder, and return the warning that says so."""
-    backups.back_up([folder / name for name in names], folder)
-    return (
-        f"Every run replaces or deletes its outputs, so these files, which may be your work, were copied to "
-        f"{backups.FOLDER}/ in the results folder: {some(names)}. To change a mark, use the review or changes.csv."
-    )
+    Guard(folder, record_paths.OUTPUTS, folder).record(_present(folder, assignments))
 
 
 def _present(folder: Path, assignments: Iterable[str]) -> dict[str, str]:
     """Return each file that a run can replace or delete, by relative path. Only a table has a digest."""
-    names = [name for name in ownership.TERM_OUTPUTS if not name.startswith(f"{record_paths.RECORD}/")]
+    names = [name for name in TERM_OUTPUTS if not name.startswith(f"{record_paths.RECORD}/")]
     for assignment in assignments:
         names += exports.names_for(assignment)
     paths = [folder / name for name in names]
     paths += [*folder.glob(f"{pages.FOLDER}/*.html"), *folder.glob(f"{tables.GRADESCOPE_FOLDER}/*.json")]
     return {
-        path.relative_to(folder).as_posix(): versions.digest(path.read_bytes()) if path.suffix == ".csv" else ""
+        path.relative_to(folder).as_posix(): digest_of(path) if path.suffix == ".csv" else ""
         for path in sorted(paths)
         if path.is_file()
     }

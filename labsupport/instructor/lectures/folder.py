@@ -12,12 +12,13 @@ from pathlib import Path
 import nbformat
 from nbformat import NotebookNode
 
-from labsupport.documents import backups, edition_files, versions
+from labsupport.documents import versions
 from labsupport.errors import LearnerError
 from labsupport.files import write_atomically
+from labsupport.instructor.generated import Guard, digest_of
 
 NAME = "lectures"
-MANIFEST = ".generated.json"  # This file maps the name of each generated file to its digest.
+MANIFEST = ".generated.json"
 GENERATED_CELLS = "lecture_digest"  # This key of a notebook's metadata holds the digest of its generated cells.
 
 
@@ -25,14 +26,11 @@ class LectureFolder:
     """The folder lectures/ of the course at `root`, which is created if necessary."""
 
     def __init__(self, root: Path) -> None:
-        self.root = root
         self.path = root / NAME
         self.path.mkdir(exist_ok=True)
         if not (self.path / ".gitignore").exists():
             write_atomically(self.path / ".gitignore", "*\n")
-        manifest = self.path / MANIFEST
-        self._digests = edition_files.parse_manifest(manifest.read_bytes() if manifest.exists() else None)
-        self._backups = Path(backups.new_directory(root), NAME)
+        self._guard = Guard(self.path, MANIFEST, root)
 
     def update_notebook(self, name: str, generated: NotebookNode) -> NotebookNode:
         """Store a generated notebook unless the stored one was edited, and return the one that the file now holds.
@@ -59,16 +57,12 @@ class LectureFolder:
         path = self.path / name
         new = text.encode()
         if path.exists():
-            old = path.read_bytes()
-            if old == new:
+            if path.read_bytes() == new:
                 return
-            if versions.digest(old) != self._digests.get(name):
-                (self.root / self._backups).mkdir(parents=True, exist_ok=True)
-                write_atomically(self.root / self._backups / name, old)
-                print(f"copied {NAME}/{name} to {self._backups / name}, because it may contain your work")
+            if message := self._guard.back_up_changed({name: digest_of(path)}):
+                print(message)
         write_atomically(path, new)
-        self._digests[name] = versions.digest(new)
-        write_atomically(self.path / MANIFEST, json.dumps(self._digests))
+        self._guard.record(self._guard.listed | {name: versions.digest(new)})
         print(f"wrote {NAME}/{name}")
 
 

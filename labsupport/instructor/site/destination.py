@@ -1,25 +1,21 @@
 """Write a built site to its folder, replacing an earlier site but never a file that someone else put there.
 
-A manifest in the folder lists the files that the last build wrote, with their digests. Any other file stays as it is,
-such as a CNAME file, a Git repository, or a handout in a subfolder. A listed file that was edited is copied to the
-course's backups/ before it is replaced.
+Only the files that the manifest lists are replaced or removed. Any other file stays as it is, such as a CNAME file, a
+Git repository, or a handout in a subfolder.
 """
 
 from __future__ import annotations
 
 import contextlib
-import json
 import os
 import shutil
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
-from labsupport.documents import backups, versions
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.files import write_atomically
+from labsupport.instructor.generated import Guard, digest_of
 
 MANIFEST = ".labsupport-site"
-MAX_NAMED_FILES = 5
 
 
 def create_folder(folder: Path, option: str) -> None:
@@ -63,25 +59,20 @@ def replace(out: Path, built: Path, course: Path) -> None:
         SetupError: The disk is full.
     """
     with disk_errors_explained("writing the site", out):
-        new = {name: _digest(built / name) for name in _files_in(built, os.listdir(built))}
-        earlier = _earlier_files(out)
+        guard = Guard(out, MANIFEST, course)
+        new = {name: digest_of(built / name) for name in _files_in(built, os.listdir(built))}
+        earlier = {name: digest_of(out / name) for name in _earlier_files(guard)}
         _require_free(out, new, earlier)
-        present = {name: _digest(out / name) for name in earlier}
-        edited = [name for name, digest in present.items() if digest not in (*earlier[name], new.get(name))]
-        _back_up(out, sorted(edited, key=new.__contains__), course)  # Those that no build writes are named first.
-        # List both sites for now, so that the next build can clean up if this one is interrupted.
-        both = {name: [side[name] for side in (present, new) if name in side] for name in present | new}
-        _write_manifest(out, both)
+        names = sorted(earlier, key=new.__contains__)  # The message begins with those that no build writes.
+        if message := guard.back_up_changed({name: earlier[name] for name in names if earlier[name] != new.get(name)}):
+            print(message)
         for name in earlier:
             _remove(out, name)
+        # The new files are listed before they arrive, so that the next build can clean up if this one is interrupted.
+        guard.record(new)
         for name in new:
             (out / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.move(built / name, out / name)
-        _write_manifest(out, {name: [digest] for name, digest in new.items()})
-
-
-def _digest(path: Path) -> str:
-    return versions.digest(path.read_bytes())
 
 
 def _files_in(root: Path, entries: Collection[str]) -> Iterator[str]:
@@ -95,15 +86,13 @@ def _files_in(root: Path, entries: Collection[str]) -> Iterator[str]:
             yield path.name
 
 
-def _earlier_files(out: Path) -> dict[str, list[str]]:
-    """Return the files in `out` that belong to the earlier site, each with the digests that a build gave it."""
-    text = (out / MANIFEST).read_text("utf-8", "replace") if (out / MANIFEST).is_file() else ""
-    with contextlib.suppress(ValueError):
-        if isinstance(listed := json.loads(text), dict):
-            entries = {name.partition("/")[0] for name in listed}
-            return {name: listed[name] for name in _files_in(out, entries) if name in listed}
+def _earlier_files(guard: Guard) -> list[str]:
+    """Return the files in the site's folder that belong to the earlier site."""
+    if guard.listed or not guard.manifest.is_file():
+        entries = {name.partition("/")[0] for name in guard.listed}
+        return [name for name in _files_in(guard.folder, entries) if name in guard.listed]
     # A manifest of 1.9.0 or earlier lists only top-level entries, so any file in them may be someone's work.
-    return {name: [] for name in _files_in(out, text.splitlines())}
+    return list(_files_in(guard.folder, guard.manifest.read_text("utf-8", "replace").splitlines()))
 
 
 def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -> None:
@@ -113,7 +102,7 @@ def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -
         path = out / name
         if name in earlier or not os.path.lexists(path):
             continue
-        if path.is_symlink() or not path.is_file() or _digest(path) != digest:
+        if path.is_symlink() or not path.is_file() or digest_of(path) != digest:
             taken.append(path)
     for folder in {folder for name in new for folder in Path(name).parents[:-1]}:
         path = out / folder
@@ -124,19 +113,6 @@ def _require_free(out: Path, new: Mapping[str, str], earlier: Collection[str]) -
             f"The site needs the name {min(taken)}, but this command did not create that file or folder.",
             do="move it elsewhere, and build again",
         )
-
-
-def _back_up(out: Path, names: list[str], course: Path) -> None:
-    if not names:
-        return
-    copies = backups.back_up([out / name for name in names], course, source=out.parent)
-    folder = copies[out / names[0]].parents[names[0].count("/")]
-    more = f" and {len(names) - MAX_NAMED_FILES} more" if len(names) > MAX_NAMED_FILES else ""
-    print(f"Moved {', '.join(names[:MAX_NAMED_FILES])}{more} from the site to {folder}, in case that is your work.")
-
-
-def _write_manifest(out: Path, digests: Mapping[str, list[str]]) -> None:
-    write_atomically(out / MANIFEST, json.dumps(digests, indent=0, sort_keys=True))
 
 
 def _remove(out: Path, name: str) -> None:

@@ -1,10 +1,12 @@
 """A second build of the site replaces the first, and loses no file that someone has added or edited."""
 
+import json
 import random
 import shutil
 
 import pytest
 
+from labsupport.documents import versions
 from labsupport.errors import LearnerError
 from labsupport.instructor.site import destination
 from tests.publish.site.test_command import read_files, write_files
@@ -80,3 +82,11 @@ def test_a_link_in_the_site_is_not_followed(tmp_path):
         build(tmp_path, {"docs/index.html": "second"})
     build(tmp_path, {"index.html": "second"})
     assert read_files(tmp_path / "elsewhere") == {"index.html": "first"}
+
+
+def test_only_the_edited_page_of_a_site_of_2_0_0_is_backed_up(tmp_path):
+    manifest = json.dumps({name: [versions.digest(b"old")] for name in ("index.html", "docs/a.html", "docs/b.html")})
+    old = {"index.html": "old", "docs/a.html": "edited", "docs/b.html": "old", "docs/syllabus.pdf": "mine"}
+    write_files(tmp_path / "out", old | {destination.MANIFEST: manifest})
+    assert build(tmp_path, {"index.html": "new"}) == {"index.html": "new", "docs/syllabus.pdf": "mine"}
+    assert backed_up(tmp_path) == {"edited"}
