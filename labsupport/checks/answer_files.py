@@ -16,7 +16,9 @@ MAX_MODULES = 50  # At most this many Python files are read from one submission.
 # uses its own copy.
 COURSE_FOLDERS = frozenset({"labsupport", "tests", "solutions", "idl", "lab_checks"})
 WRITEFILE = re.compile(r"\s*%%(?:writefile|file)[ \t]+(?P<append>(?:-a|--append)[ \t]+)?(?P<path>[^\n]+)\n?")
-IMPORT = re.compile(r"\b(?:from|import)[ \t]+([\w., \t]{1,200})|[\"' ]([\w/]{1,100})\.py\b")
+# Unlike `imports.find`, this matches whatever may name a module, even in prose. A learner's file that is attached in
+# vain does no harm, but a missing one costs marks.
+MENTION = re.compile(r"\b(?:from|import)[ \t]+([\w., \t]{1,200})|[\"' ]([\w/]{1,100})\.py\b")
 # This matches the number that a browser or an LMS appends to a duplicate file name, as in "util (1)" or "util-1".
 COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)$")
 # An LMS puts the learner's name and a number or a time before a file's own name. This matches the end of that prefix.
@@ -110,7 +112,7 @@ def read_needed(code: str, paths: Collection[str], read: Callable[[str], str | N
 
 def imported_names(code: str) -> set[str]:
     """Return the names of the top-level modules that `code` may import or run as scripts."""
-    return {name for match in IMPORT.finditer(code) for name in re.findall(r"(?<![\w.])\w+", match[1] or match[2])}
+    return {name for match in MENTION.finditer(code) for name in re.findall(r"(?<![\w.])\w+", match[1] or match[2])}
 
 
 def distance(start: PurePosixPath, folder: PurePosixPath) -> tuple[int, int]:

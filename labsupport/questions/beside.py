@@ -9,12 +9,10 @@ import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from labsupport.checks import answer_files
+from labsupport import imports
 from labsupport.questions.patterns import Patterns
 
 IGNORED = re.compile(r"(?:^|/)(?:\.|__pycache__/)|^(?:lab_checks|production)/|\.ipynb$")
-IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+(?= import\b)|import [^#\n]+)", re.MULTILINE)
-WHOLE_IMPORT = re.compile(r"^[ \t]*(?:from [\w.]+ )?import (?:\([^)]*\)|[^#\n]+)", re.MULTILINE)
 NAMES_NO_FILE = re.compile(r"^[ \t]*#.*| # [^\n]*| as \w+", re.MULTILINE)
 
 
@@ -36,10 +34,11 @@ def named(
     while True:
         text = with_modules(code, found)
         patterns = Patterns(text)
+        imported = imports.find(text)
         new = {
             name: files[name]
             for name in sorted(files.keys() - found.keys())
-            if _names(text, name, name in fitting)
+            if (_is_imported(name, imported, name in fitting) if name.endswith(".py") else _quotes(text, name))
             or (name in scripts and spells(text, name))
             or (name in fitting and patterns.reach(name))
         }
@@ -54,13 +53,12 @@ def with_modules(code: str, files: Mapping[str, Path]) -> str:
     return NAMES_NO_FILE.sub("", "\n".join([code, *modules]))
 
 
-def _names(code: str, name: str, is_package_enough: bool) -> bool:
-    if name.endswith(".py"):
-        top, *below = name.removesuffix(".py").split("/")
-        words = {"__init__", *re.findall(r"\w+", "\n".join(WHOLE_IMPORT.findall(code)))}
-        imported = answer_files.imported_names("\n".join(IMPORT.findall(code)))
-        return top in imported and (is_package_enough or words.issuperset(below))
-    return _quotes(code, name)
+def _is_imported(name: str, imported: Collection[imports.Import], is_package_enough: bool) -> bool:
+    top, *below = name.removesuffix(".py").split("/")
+    words = {"__init__"}
+    for one in imported:
+        words.update(one.module.split("."), one.names.values())
+    return any(one.package == top for one in imported) and (is_package_enough or words.issuperset(below))
 
 
 def spells(code: str, name: str) -> bool:

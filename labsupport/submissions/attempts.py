@@ -15,7 +15,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport import statements
+from labsupport import imports, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Exercise
 from labsupport.copying.own_modules import EVERYWHERE
@@ -29,7 +29,6 @@ CHECK_COMMAND = re.compile(r"^!.{0,40}labsupport check ([\d.]+) (\S+\.py)", re.M
 NODE_CODE = re.compile(r"\bon_\w|\.rpc\b")
 PYTHON_FILE = re.compile(r"""["']([^"'\n]{1,200}\.py)["']""")
 COURSE_IMPORT = re.compile(r"(?<=^from labsupport import )\w+(?:, \w+)+$", re.MULTILINE)
-IMPORTED = re.compile(r"\bfrom[ \t]+([\w.]+)[ \t]+import\b|\bimport[ \t]+([\w., \t]+)")
 REFLECTION = re.compile(r"\b(?:(?<!\.)eval|exec|globals|locals|vars|get_ipython|importlib|__main__|__import__)\b")
 # Code can import only `http` and still use `http.client`, if one of the course's modules has loaded it.
 SHARED_PACKAGES = {"labsupport", "concurrent", "email", "html", "http", "logging", "multiprocessing", "urllib", "xml"}
@@ -368,9 +367,8 @@ def _names_all_it_uses(code: str) -> bool:
 
     It may compute a name, or import a learner's module, which is linked later and can read the notebook's globals.
     """
-    for origin, listed in IMPORTED.findall(code):
-        packages = set(re.findall(r"(?:^|,)\s*(\w+)", origin or listed))
-        if packages - EVERYWHERE or (listed and packages & SHARED_PACKAGES):
+    for one in imports.anywhere(code):
+        if one.package not in EVERYWHERE or (not one.names and one.package in SHARED_PACKAGES):
             return False
     return not REFLECTION.search(code)
 

@@ -1,7 +1,7 @@
 """Work out how to import a submitted Python file, so that it runs as it did in the learner's folder.
 
 A file is either a top-level module, whose own folder is on ``sys.path``, or part of a package, whose parent folder is.
-Its import statements show which. Only regular expressions read them, so this code is safe to run outside the sandbox.
+Its import statements show which. The file is not parsed, so this code is safe to run outside the sandbox.
 """
 
 from __future__ import annotations
@@ -9,17 +9,14 @@ from __future__ import annotations
 import functools
 import keyword
 import pkgutil
-import re
 from collections.abc import Iterable, Mapping
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
+from labsupport import imports
 from labsupport.checks import answer_files
 from labsupport.copying.packing import EVERYWHERE, INSTALLED
 
-RELATIVE_IMPORT = re.compile(r"^[ \t]*from[ \t]+(\.+)\w*(?:\.\w+)*[ \t]+import\b", re.MULTILINE)
-# This matches "import a.b", "from a.b import c" and "from a import b", and captures a and b.
-SUBMODULE_IMPORT = re.compile(r"^[ \t]*(?:from|import)[ \t]+(\w+)(?:\.|[ \t]+import[\s(]+)(\w+)", re.MULTILINE)
 FALLBACK_NAME = "submitted_answer"  # A file or folder gets this name if Python cannot import it under its own.
 
 
@@ -59,7 +56,7 @@ def place(path: str, modules: Mapping[str, str], preferred_name: str = "") -> Pl
 
 def _package(file: PurePosixPath, modules: Mapping[str, str]) -> tuple[PurePosixPath, str] | None:
     """Return the folder and the name of the top-level package that a file belongs to, or None if it needs none."""
-    source = modules[str(file)]
+    imported = imports.find(modules[str(file)])
     folders = [file.parent]
     while folders[-1].name.isidentifier():
         folders.append(folders[-1].parent)
@@ -67,8 +64,10 @@ def _package(file: PurePosixPath, modules: Mapping[str, str]) -> tuple[PurePosix
     others = [path for path in modules if path != str(file)]
     siblings = _children(file.parent, others)
     elsewhere = answer_files.providers(others)
-    for name, child in SUBMODULE_IMPORT.findall(source):
-        if name in EVERYWHERE:
+    for one in imported:
+        # These are a and b in "import a.b", "from a.b import c" and "from a import b".
+        name, child, *_ = [*one.paths[0].split("."), ""]
+        if not name or name in EVERYWHERE or not child.isidentifier():
             continue
         for folder in folders:
             if folder.name == name and {child, "__init__"} & children[folder]:
@@ -76,7 +75,8 @@ def _package(file: PurePosixPath, modules: Mapping[str, str]) -> tuple[PurePosix
         # An LMS drops the folder of files that are uploaded one by one.
         if child in siblings and name not in elsewhere and name not in _libraries():
             return file.parent, name
-    levels = max(map(len, RELATIVE_IMPORT.findall(source)), default=int(file.stem == "__init__"))
+    dots = [len(one.module) - len(one.module.lstrip(".")) for one in imported if not one.package]
+    levels = max(dots, default=int(file.stem == "__init__"))
     if not levels:
         return None
     while levels < len(folders) and str(folders[levels] / "__init__.py") in modules:

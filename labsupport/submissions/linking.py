@@ -11,12 +11,11 @@ import functools
 import hashlib
 import json
 import posixpath
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import Generic, Protocol, TypeVar
 
-from labsupport import locations
+from labsupport import imports, locations
 from labsupport.checks import answer_files
 from labsupport.submissions import projects
 from labsupport.submissions.assemble import Assembled
@@ -26,7 +25,6 @@ from labsupport.submissions.file_names import printable
 from labsupport.submissions.reasons import Kind, Reason
 
 A = TypeVar("A", Assembled, Attempt)
-IMPORT_STATEMENT = re.compile(r"^[ \t]*(?:from[ \t]+[\w.]+[ \t]+)?import\b[^#\n]*", re.MULTILINE)
 
 
 class Located(Protocol):
@@ -86,7 +84,7 @@ class Work(Generic[F]):
         parts = [part for answer in answers for part in answer.parts]
         parts += [part for answer in answers for other in answer.alternatives for part in other.parts]
         code = "\n".join([*(part.source for part in parts), *(self.sources - {source})])
-        names = answer_files.imported_names("\n".join(IMPORT_STATEMENT.findall(code)))
+        names = {name for one in imports.find(code) for name in (one.package, *one.names.values())}
         places = [place for files in self.files for place, text in files.items() if text == source]
         return any(place.partition("/")[0].removesuffix(".py") in names for place in places)
 

@@ -21,7 +21,7 @@ import zipfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-from labsupport import locations, statements
+from labsupport import imports, locations, statements
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Lesson
 from labsupport.documents import conversion, directions, edition_files
@@ -40,7 +40,6 @@ from labsupport.submissions.reader import Reader
 
 MAX_NAME_LENGTH = 120
 LESSON_NAME = re.compile(rf"\d\d?|{catalogue.TOUR_NAME}")
-TOP_LEVEL_IMPORT = re.compile(r"^(?:from (\w+)[\w.]* import|import (\w+))", re.MULTILINE)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -401,7 +400,8 @@ def _problems(answer: Assembled, seen: set[str]) -> Iterator[str]:
             place = name if name.endswith(".py") else f"a cell for {answer.exercise}"
             yield f"{place} is not valid Python{_faulty_line(source)}"
     for source in ("" if answer.is_written else answer.code, *(text for _, text in modules)):
-        for module in sorted({first or second for first, second in TOP_LEVEL_IMPORT.findall(source)} - packed):
+        always_imported = {one.package for one in imports.find(source) if one.package and not one.indent}
+        for module in sorted(always_imported - packed):
             if not _is_installed(module):
                 yield f"your code imports {module}, which is neither installed nor in the archive"
 

@@ -16,6 +16,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
 
+from labsupport import imports
 from labsupport.checks import answer_files
 from labsupport.checks.exercise import Lesson
 from labsupport.copying.packing import EVERYWHERE
@@ -28,7 +29,6 @@ from labsupport.submissions.attempts import Part
 VERSION_SUFFIX = r"(?:[ _-]?(?:\(\d+\)|v?\d+|final|new|old|latest|fixed|updated|revised|draft|copy|backup)){0,4}"
 # The course has modules with a project's name too, in lesson folders such as l10_raft.
 COURSE_LESSON_FOLDER = re.compile(r"(?:^|/)labsupport/lessons/")
-STAR_IMPORT = re.compile(r"^from[ \t]+(\.|\w+\b)[\w.]*[ \t]+import[ \t]*\*", re.MULTILINE)
 # This matches a class, or a function, variable or renamed import at the top level, and captures its name.
 DEFINITION = re.compile(
     r"^(?:[ \t]*class|def|async def|from [\w.]+ import \w+ as)[ \t]+(\w+)|^(\w+)[ \t]*(?::[^=\n]*)?=(?!=)", re.MULTILINE
@@ -123,7 +123,7 @@ def _provider(name: str, wanted: Sequence[str], path: str, modules: Mapping[str,
     own = defined(modules[path]).intersection(wanted)
     if name in own:
         return path
-    is_imported = re.search(rf"\bimport (?:\([^)]{{0,2000}}|[\w, ]{{0,200}})\b{name}\b", modules[path])
+    is_imported = any(name in (one.module, *one.names, *one.names.values()) for one in imports.anywhere(modules[path]))
     if own and not is_imported:
         for other in sorted(modules, key=lambda other: (len(other), other)):
             names = defined(modules[other]) if posixpath.dirname(other) == posixpath.dirname(path) else frozenset()
@@ -134,7 +134,8 @@ def _provider(name: str, wanted: Sequence[str], path: str, modules: Mapping[str,
 
 def _may_provide(source: str, name: str) -> bool:
     """Return whether a file mentions `name`, or imports all names from another of the learner's modules."""
-    return bool(re.search(rf"\b{name}\b", source) or set(STAR_IMPORT.findall(source)) - EVERYWHERE)
+    starred = {one.package for one in imports.find(source) if "*" in one.names and not one.indent}
+    return bool(re.search(rf"\b{name}\b", source) or starred - EVERYWHERE)
 
 
 def _name_pattern(lesson: Lesson) -> re.Pattern[str]:

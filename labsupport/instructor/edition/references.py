@@ -14,6 +14,7 @@ import posixpath
 import re
 from collections.abc import Collection, Iterator
 
+from labsupport import imports
 from labsupport.checks import answer_files
 from labsupport.documents import conversion, pages, shipped, versions
 from labsupport.documents.edition_files import OWN_CHECKS
@@ -21,7 +22,6 @@ from labsupport.documents.links import linked
 from labsupport.questions import beside
 from labsupport.questions.patterns import Patterns
 
-IMPORT = re.compile(r"^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#\n]+)", re.MULTILINE)
 QUOTED_MODULE = re.compile(r"""["'](labsupport(?:\.\w+)+)[:"']""")  # This is how a lesson names its checks.
 # This finds the files that code visibly writes, such as a plot.
 OUTPUT = re.compile(
@@ -134,9 +134,7 @@ class Text:
     def _imported(self) -> Iterator[str]:
         """Yield each file that may hold an imported module, or one of the packages around it."""
         modules = QUOTED_MODULE.findall(self._statements)
-        for package, names in IMPORT.findall(self._statements):
-            prefix = package if package.endswith(".") or not package else f"{package}."
-            modules += [prefix + name for name in re.findall(r"[\w.]+|\*", names)]
+        modules += [path for one in imports.find(self._statements) for path in one.paths]
         for module in modules:
             parts = module.lstrip(".").split(".")
             for folder in self._import_path(module):

@@ -10,6 +10,7 @@ import functools
 import inspect
 import re
 
+from labsupport import imports
 from labsupport.submissions import checksums
 from labsupport.submissions.assemble import Assembled
 
@@ -26,7 +27,6 @@ WHOLE = ("Raft", "SuppliedRaft", "Hasty", "your_raft")
 COPIED_PART = 0.9
 COPIED_SERVER = 0.5
 _MODULE = r"(?:l10_raft|supplied_raft|labsupport\.raft)\b"
-_FROM_IMPORT = re.compile(r"\bfrom[ \t]+([\w.]{1,200})[ \t]+import\b[ \t]*(\([^()]{0,2000}\)|[^\n;]{0,2000})")
 
 
 def borrowed(answer: Assembled) -> str:
@@ -55,12 +55,11 @@ def _used_class(source: str, part: str) -> str:
     solving = {*WHOLE, *([part] if part else ["Server", *PART_OF.values()])}
     solving |= {f"Without{other}" for other in PART_OF.values() if other != part}
     names: dict[str, str] = {}
-    for module, listed in _FROM_IMPORT.findall(code):
-        if re.search(_MODULE, module):
-            names |= {name: name for name in solving if "*" in listed}
-            imported = re.findall(r"(\w+)(?:\s+as\s+(\w+))?", listed)
-            names |= {alias or name: name for name, alias in imported if name in solving}
-    rest = _FROM_IMPORT.sub("", code)
+    for one in imports.anywhere(code):
+        if re.search(_MODULE, one.module):
+            names |= {name: name for name in solving if "*" in one.names}
+            names |= {local: name for local, name in one.names.items() if name in solving}
+    rest = imports.STATEMENT.sub("", code)
     # The lessons import `Raft` for their experiments, so neither an import nor `World(Raft)` is a use.
     bases = set(re.findall(r"\w+", " ".join(re.findall(r"\bclass \w+\(([^()]{0,500})\)", rest))))
     uses = {"".join(found) for found in re.findall(r"= ?\(?(\w+)|\b(\w+)[.(]", rest)} | {part, "RaftNode"}

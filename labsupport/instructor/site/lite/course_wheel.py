@@ -11,7 +11,7 @@ from typing import Any
 import nbformat
 from bs4 import BeautifulSoup
 
-from labsupport import formats
+from labsupport import formats, imports
 from labsupport.checks.exercise import Lesson
 from labsupport.documents import starters
 from labsupport.instructor.edition import edition, selection
@@ -19,7 +19,6 @@ from labsupport.instructor.site import material
 from labsupport.instructor.site.lite import runtime
 
 RECORDED = "labsupport/browser/recorded"  # `labsupport.browser.recordings` reads this folder.
-IMPORT = re.compile(r"^[ \t]*(?:from[ \t]+(\w+)|import[ \t]+(\w+))", re.MULTILINE)
 SAW = re.compile(r'^saw\("([^"]+)"', re.MULTILINE)
 
 
@@ -41,8 +40,8 @@ def write(folder: Path, recordings: Sequence[tuple[Lesson, nbformat.NotebookNode
         recorded = {cell.id: _recording(cell) for cell in cells if "exercise" not in cell.metadata.get("tags", [])}
         files[f"{RECORDED}/{lesson.number}.json"] = json.dumps(recorded).encode()
     code = "\n".join(source for cells in sources.values() for source in cells.values())
-    imports = sorted({"".join(names) for names in IMPORT.findall(code)})
-    files[f"{RECORDED}/index.json"] = json.dumps({"imports": imports, "sources": sources}).encode()
+    packages = sorted({one.package for one in imports.find(code)})
+    files[f"{RECORDED}/index.json"] = json.dumps({"imports": packages, "sources": sources}).encode()
 
     info = f"labsupport-{formats.VERSION}.dist-info"
     files[f"{info}/METADATA"] = f"Metadata-Version: 2.1\nName: labsupport\nVersion: {formats.VERSION}\n".encode()
