@@ -18,6 +18,7 @@ from labsupport.errors import LearnerError
 from labsupport.instructor.edition import edition, navigation, selection, structure, term
 from labsupport.lessons import catalogue, omissions, route
 from labsupport.notebook import progress, record
+from labsupport.submissions import pack
 from labsupport.workspace import contents
 from tests.publish import links
 from tests.workspace.clones import write
@@ -152,7 +153,11 @@ def test_all_guides_lead_through_the_assigned_exercises_in_order(built, lessons)
     in_readme = re.findall(r"\(lessons/(\d\d_[^)]+)\)", files["README.md"].decode())
     assert list(dict.fromkeys(in_readme)) == list(dict.fromkeys(entrances))
     assert re.findall(r"-k (\d+)", files["README.md"].decode()) == [order[0][:2]]
-    assert f"labsupport pack {order[0][:2]} " in files["README.md"].decode()
+    [work] = re.findall(r"labsupport pack (\S+) +#", files["README.md"].decode())
+    together = next(
+        (one.work for one in route.read(lessons.parent) if {order[0], order[0][:2]} & {*one.work}), order[:1]
+    )
+    assert pack._lessons_in([work]) == sorted({item[:2] for item in together})
 
 
 def test_the_readme_names_each_notebook_of_the_tour_before_the_first_lesson_that_builds_on_it(built):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 import re
+import shlex
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -43,7 +44,7 @@ and pack your work:
 ```
 python3 -m labsupport progress                # lists the exercises that you have done, and the next one
 python3 -m labsupport pytest lessons -k {first}    # checks your saved answers to lesson {first} with testbook
-python3 -m labsupport pack {first}                 # writes the zip file to submit; name the assignment, or its lessons
+python3 -m labsupport pack {work:18} # writes the zip file to submit; name the assignment, or its lessons
 ```
 
 {introductions}
@@ -157,7 +158,10 @@ def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str
         rows += [f"| {labels.get(name, name)} | {link} |" for name, link in steps]
     else:
         rows = [f"- {link}" for _, link in steps]
-    section = README_ROUTE.format(table="\n".join(rows), first=route[0].lesson.number, introductions=introductions)
+    first = route[0].lesson.number
+    # A learner who copies the example must get the whole assignment, which can have several lessons.
+    work = next((shlex.quote(one.name) for one in term if one.exercises_in(route[0].lesson)), first)
+    section = README_ROUTE.format(table="\n".join(rows), first=first, work=work, introductions=introductions)
     opening, *sections = re.split(r"(?m)^(?=## )", text)
     kept = [one for one in sections if not one.startswith(("## Start with the tour\n", "## Lessons\n"))]
     edition = ", in an edition for your class" if term else ", in an edition with the lessons listed below"
