@@ -20,7 +20,7 @@ RECORD = f"{FOR_INSTRUCTORS}\nOnly if your change is for the public course, run:
 
 def test_the_list_of_shipped_files_has_exactly_the_courses_files():
     differing = sorted(shipped.listed() ^ set(records.course_files()))
-    assert not differing, f"{shipped.LIST.name} is out of date for {differing}.\n{RECORD}"
+    assert not differing, f"{shipped.LIST.name} is out of date for {differing}.\n{RECORD} [--add NEW_FILE ...]"
 
 
 def test_the_present_version_of_every_lesson_is_recorded():
@@ -42,7 +42,8 @@ def test_a_scene_was_written_for_the_present_code_of_its_experiment(number):
 @pytest.mark.second
 def test_a_fork_with_a_private_file_is_told_what_to_do_and_cannot_record_it(tmp_path):
     fork = given.copy_course(tmp_path, "tests/exercises/", "tests/releases/")
-    (fork / "docs" / "exam.md").write_text("The answer is 42.")
+    private = "docs/exam.md"
+    (fork / private).write_text("The answer is 42.")
     recorded = {path: path.read_bytes() for path in (fork / "labsupport" / "publish").iterdir()}
 
     def run(*arguments):
@@ -50,10 +51,16 @@ def test_a_fork_with_a_private_file_is_told_what_to_do_and_cannot_record_it(tmp_
 
     test_the_list = ("pytest", "tests/test_records.py", "-k", "list_of_shipped")
     told = run(*test_the_list).stdout
-    assert "out of date for ['docs/exam.md']" in told
+    assert f"out of date for {[private]}" in told
     assert told.index("create the file for-learners.txt") < told.index(records.COMMAND)
+    assert f"nothing was recorded: {private}" in run("tests.support.records").stderr
 
     (fork / "for-learners.txt").touch()
     assert run(*test_the_list).returncode == pytest.ExitCode.NO_TESTS_COLLECTED
-    assert "nothing was recorded" in run("tests.support.records").stderr
+    assert "nothing was recorded" in run("tests.support.records", "--add", private).stderr
     assert recorded == {path: path.read_bytes() for path in recorded}
+
+    # The opposite fault: a contributor must be able to add a file.
+    (fork / "for-learners.txt").unlink()
+    assert run("tests.support.records", "--add", private).returncode == 0
+    assert run(*test_the_list).returncode == 0

@@ -1,7 +1,8 @@
 """Record which files and which text are the course's own. Contributors run this, and commit the result.
 
 An edition trusts both records: it hands out every listed file, and takes recorded text for the course's. So an
-instructor's fork, which has the file for-learners.txt, must keep them as they came.
+instructor's fork, which has the file for-learners.txt, must keep them as they came. Another fork looks like the public
+course, so a new file is listed only if it is named with --add.
 """
 
 import argparse
@@ -42,24 +43,32 @@ def main():
     parser = argparse.ArgumentParser(prog=COMMAND, description=__doc__)
     words = "also confirm that this lesson's scene fits its changed experiment"
     parser.add_argument("--scene", choices=scene_cells.WRITTEN_FOR, help=words)
-    scene = parser.parse_args().scene
+    words = "hand out these new files to all learners from now on"
+    parser.add_argument("--add", nargs="+", action="extend", default=[], metavar="FILE", help=words)
+    arguments = parser.parse_args()
     if IS_FORK:
         sys.exit(
             f"This clone has {selection.LIST}, so nothing was recorded.\n"
             "Likely cause: it is an instructor's fork, whose private files these records would hand out.\n"
             f"What to do: name the files that learners should get in {selection.LIST}."
         )
-    if scene:
+    names = course_files()
+    if unknown := sorted(set(arguments.add) - set(names)):
+        parser.error(f"{unknown[0]} is no file of the course; name it from the top folder, and `git add` it first")
+    if unnamed := sorted(set(names) - shipped.listed() - set(arguments.add)):
+        sys.exit(
+            f"These files are new, so nothing was recorded: {' '.join(unnamed)}\n"
+            "What to do: name those that belong to the public course with --add, and move the others out of this clone."
+        )
+    if scene := arguments.scene:
         table = Path(scene_cells.__file__)
         _, recorded = scene_cells.WRITTEN_FOR[scene]
         table.write_text(table.read_text("utf-8").replace(recorded, scene_digest(scene)), "utf-8")
-    names = course_files()
-    for name in sorted(set(names) - shipped.listed()):
-        print(f"Learners now get {name}")
     shipped.LIST.write_text("".join(f"{name}\n" for name in names), "utf-8")
     known = versions.released()
     versions.add(known, unedited_lessons())
     versions.RELEASED_FILE.write_text(versions.dumps(known), "utf-8")
+    print("The records are up to date.")
 
 
 if __name__ == "__main__":
