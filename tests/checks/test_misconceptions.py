@@ -13,7 +13,7 @@ from tests.support.judging import answer_files
 
 def test_the_page_of_misconceptions_is_up_to_date():
     is_current = misconceptions_page.PAGE.read_text("utf-8") == misconceptions_page.page()
-    assert is_current, "run: python3 -m tests.support.misconceptions_page"
+    assert is_current, "run: .venv/bin/python -m tests.support.misconceptions_page"
 
 
 def code_of(path):

@@ -14,7 +14,8 @@ INTRODUCTION = """\
 > **This is the browser edition.** Python runs in your browser. The first cell that you run waits until Python has \
 loaded, which can take a minute.
 >
-> - **Your work is saved only in this browser.** *File ▸ Download* gives you a copy to keep or to submit.
+> - **Your work is saved only in this browser.** Safari can delete it after a week without a visit. \
+*File ▸ Download* gives you a copy to keep or to submit.
 > - A browser cannot start servers, so cells that need them show a **recording** of a real run. {exercises}
 > - To stop a cell that does not end, choose *Kernel ▸ Restart Kernel*.
 >
