@@ -154,9 +154,7 @@ def test_all_guides_lead_through_the_assigned_exercises_in_order(built, lessons)
     assert list(dict.fromkeys(in_readme)) == list(dict.fromkeys(entrances))
     assert re.findall(r"-k (\d+)", files["README.md"].decode()) == [order[0][:2]]
     [work] = re.findall(r"labsupport pack (\S+) +#", files["README.md"].decode())
-    together = next(
-        (one.work for one in route.read(lessons.parent) if {order[0], order[0][:2]} & {*one.work}), order[:1]
-    )
+    together = next((one.work for one in route.read(lessons.parent) if one.work), order[:1])
     assert pack._lessons_in([work]) == sorted({item[:2] for item in together})
 
 
@@ -266,3 +264,10 @@ def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_pa
     edition.write(course, [])
     assert listed() == ["00", "01", "02", "07"]
     assert json.loads((course / omissions.FILE).read_text())["unassigned"] == IDS["02"][1:]
+
+
+@pytest.mark.parametrize(("name", "expected"), [("week-1", "week-1"), ("01", "01 02")])
+def test_the_example_of_pack_takes_the_whole_first_assignment(name, expected):
+    assignments = [route.Assignment("exam", ()), route.Assignment(name, ("01", "02.1"))]
+    visits = route.visits(catalogue.chosen_lessons("00-02"), assignments)
+    assert f"labsupport pack {expected} " in navigation.readme("# Course\n", visits, assignments)

@@ -159,13 +159,23 @@ def readme(text: str, route: Sequence[Visit], term: Sequence[Assignment]) -> str
     else:
         rows = [f"- {link}" for _, link in steps]
     first = route[0].lesson.number
-    # A learner who copies the example must get the whole assignment, which can have several lessons.
-    work = next((shlex.quote(one.name) for one in term if one.exercises_in(route[0].lesson)), first)
+    work = _first_assignment(route, term) or first
     section = README_ROUTE.format(table="\n".join(rows), first=first, work=work, introductions=introductions)
     opening, *sections = re.split(r"(?m)^(?=## )", text)
     kept = [one for one in sections if not one.startswith(("## Start with the tour\n", "## Lessons\n"))]
     edition = ", in an edition for your class" if term else ", in an edition with the lessons listed below"
     return "".join([COURSE_SIZE.sub(edition, opening), section, *kept])
+
+
+def _first_assignment(route: Sequence[Visit], term: Sequence[Assignment]) -> str:
+    """Return the arguments with which ``pack`` takes all of the first assignment on the route, or "" without one."""
+    for assignment in term:
+        lessons = [visit.lesson.number for visit in route if assignment.exercises_in(visit.lesson)]
+        if lessons and assignment.name.isdecimal():  # `pack` would read this name as one lesson's number.
+            return " ".join(dict.fromkeys(lessons))
+        if lessons:
+            return shlex.quote(assignment.name)
+    return ""
 
 
 def _link(visit: Visit, exercises: Sequence[str], folder: str = "") -> str:
