@@ -107,7 +107,7 @@ def test_the_autograder_contains_exactly_the_released_files_and_one_solution(aut
     course = autograder / "source" / "course"
     names = {path.relative_to(course).as_posix() for path in course.rglob("*") if path.is_file()}
     kept = {name for name in names if "__pycache__" not in name}
-    assert kept == {*edition.given_out(), f"solutions/{NOTEBOOK}"}
+    assert kept == {*edition.given_out(with_grader=True), f"solutions/{NOTEBOOK}"}
 
 
 def test_exporting_an_unknown_lesson_is_an_error(tmp_path):

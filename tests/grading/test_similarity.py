@@ -145,8 +145,8 @@ def test_the_clusters_match_a_brute_force_comparison_of_all_pairs(seed):
             clusters.update(dict.fromkeys(merged, merged))
     expected = sorted({tuple(sorted(cluster)) for cluster in clusters.values() if len(cluster) > 1})
     assert expected
-    packed = {name: packed(one) for name, one in answers.items()}
-    assert [group.learners for group in similarity._alike("99.1", packed, frozenset())] == expected
+    by_learner = {name: packed(one) for name, one in answers.items()}
+    assert [group.learners for group in similarity._alike("99.1", by_learner, frozenset())] == expected
 
 
 def test_the_references_are_assembled_again_only_after_they_change(tmp_path, monkeypatch):
