@@ -208,7 +208,7 @@ def test_the_links_and_commands_in_the_learners_readme_exist_in_the_bundle(tmp_p
     ).stdout
     guide = (tmp_path / "course/docs/learning.md").read_text("utf-8")
     commands = set(re.findall(r"python3 -m labsupport (\w+)", text + guide))
-    assert commands == {"lab", "pytest", "check", "hint", "pack", "update", "doctor"}
+    assert commands == {"lab", "pytest", "check", "hint", "progress", "pack", "update", "doctor"}
     assert [name for name in commands if f"\n    {name} " not in shown] == []
     assert "\n    test " not in shown and "\n    bench " not in shown
 

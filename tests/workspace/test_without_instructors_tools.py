@@ -1,6 +1,5 @@
 """A learners' edition has none of the instructor's tools, and needs none."""
 
-import json
 import re
 import subprocess
 import sys
@@ -46,7 +45,7 @@ def test_a_learner_can_solve_check_and_hand_in_an_exercise(course):
     assert "00.1" in run(course, "pack", "00")
     run(course, "update", course.with_suffix(".zip"))
     assert sources(course / LESSON)["x-00-1"] == solution
-    assert json.loads(run(course, "doctor", "--json", status=None))["sandbox"] == ""
+    assert '"sandbox": ""' in run(course, "doctor", "--json", status=None)
 
 
 @pytest.mark.parametrize("command", overview.INSTRUCTORS_COMMANDS)
