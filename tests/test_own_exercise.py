@@ -142,7 +142,7 @@ def test_an_edition_brings_an_own_lesson_and_a_later_exercise_to_learners(tmp_pa
     commit(edition, {})
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         archive.extractall(tmp_path / "unpacked")
-    unpacked = tmp_path / "unpacked" / "course"
+    [unpacked] = tmp_path.glob("unpacked/course-*")
     assert "lab_checks" not in succeed("update", "--from", learner, cwd=unpacked)
     succeed("update", cwd=learner)
     for copy in (learner, unpacked):
