@@ -48,7 +48,7 @@ def lessons() -> Path:
         if name.startswith("lessons/") and name not in notebook_names():
             (folder.parent / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, folder.parent / name)
-    (folder / glossary.FILE_NAME).write_text(glossary.page(sorted(ROOT.glob("solutions/*.ipynb"))), "utf-8")
+    (folder / edition_files.GLOSSARY).write_text(glossary.page(sorted(ROOT.glob("solutions/*.ipynb"))), "utf-8")
     return folder
 
 

@@ -11,9 +11,8 @@ import pathlib
 import re
 from collections.abc import Iterable
 
-from labsupport.documents import conversion, edition_files
+from labsupport.documents import conversion
 
-FILE_NAME = edition_files.GLOSSARY
 CELL_ID = "key-terms"
 NODE_API = pathlib.Path(__file__).with_name("node_api.md")  # This reference for `ctx` is appended to the glossary.
 ROW = re.compile(r"^\| \*\*(?P<term>.+?)\*\*(?P<other_names>[^|]*)\|(?P<definition>.+)\|$", re.MULTILINE)

@@ -46,7 +46,7 @@ def outdated() -> dict[pathlib.Path, str | None]:
 
         return _differing(extra.notebooks(checks))
     wanted = _course_notebooks()
-    wanted[LESSONS / glossary.FILE_NAME] = glossary.page(sorted(SOLUTIONS.glob("*.ipynb")))
+    wanted[LESSONS / edition_files.GLOSSARY] = glossary.page(sorted(SOLUTIONS.glob("*.ipynb")))
     if (plan := ROOT / planning.PAGE).exists():
         wanted[plan] = planning.page(plan)
     return _differing(wanted)
@@ -182,7 +182,7 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
         catalogue.refresh()
         _write(outdated(), root)  # The planning tables count the remaining exercises.
     _report_obstacles(changes, root)
-    edits.remember(root, [glossary.FILE_NAME, *locations.notebooks_in(root / "solutions")])
+    edits.remember(root, [edition_files.GLOSSARY, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
         solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
