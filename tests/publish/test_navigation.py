@@ -266,8 +266,11 @@ def test_a_renewed_edition_keeps_its_term_and_leads_on_to_the_new_lessons(tmp_pa
     assert json.loads((course / omissions.FILE).read_text())["unassigned"] == IDS["02"][1:]
 
 
-@pytest.mark.parametrize(("name", "expected"), [("week-1", "week-1"), ("01", "01 02")])
-def test_the_example_of_pack_takes_the_whole_first_assignment(name, expected):
-    assignments = [route.Assignment("exam", ()), route.Assignment(name, ("01", "02.1"))]
+@pytest.mark.parametrize(
+    ("name", "tour", "expected"),
+    [("week-1", (), "week-1"), ("01", (), "01 02"), ("01", ("T.1",), "tour 01 02"), ("tour", ("tour",), "tour 01 02")],
+)
+def test_the_example_of_pack_takes_the_whole_first_assignment(name, tour, expected):
+    assignments = [route.Assignment("exam", ()), route.Assignment(name, (*tour, "01", "02.1"))]
     visits = route.visits(catalogue.chosen_lessons("00-02"), assignments)
     assert f"labsupport pack {expected} " in navigation.readme("# Course\n", visits, assignments)

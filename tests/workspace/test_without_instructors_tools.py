@@ -1,5 +1,6 @@
 """A learners' edition has none of the instructor's tools, and needs none."""
 
+import json
 import re
 import subprocess
 import sys
@@ -23,7 +24,7 @@ def course(tmp_path_factory):
 
 def run(course, *arguments, status=0):
     done = subprocess.run([sys.executable, "-m", "labsupport", *arguments], cwd=course, capture_output=True, text=True)
-    assert status in (None, done.returncode), done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
     return done.stdout + done.stderr
 
 
@@ -45,7 +46,8 @@ def test_a_learner_can_solve_check_and_hand_in_an_exercise(course):
     assert "00.1" in run(course, "pack", "00")
     run(course, "update", course.with_suffix(".zip"))
     assert sources(course / LESSON)["x-00-1"] == solution
-    assert '"sandbox": ""' in run(course, "doctor", "--json", status=None)
+    doctor = subprocess.run([sys.executable, "-m", "labsupport", "doctor", "--json"], cwd=course, capture_output=True)
+    assert json.loads(doctor.stdout)["sandbox"] == ""
 
 
 @pytest.mark.parametrize("command", overview.INSTRUCTORS_COMMANDS)

@@ -171,8 +171,10 @@ def _first_assignment(route: Sequence[Visit], term: Sequence[Assignment]) -> str
     """Return the arguments with which ``pack`` takes all of the first assignment on the route, or "" without one."""
     for assignment in term:
         lessons = [visit.lesson.number for visit in route if assignment.exercises_in(visit.lesson)]
-        if lessons and assignment.name.isdecimal():  # `pack` would read this name as one lesson's number.
-            return " ".join(dict.fromkeys(lessons))
+        # `pack` would read such a name as that of one lesson.
+        if lessons and (assignment.name.isdecimal() or assignment.name == catalogue.TOUR_NAME):
+            tour = [catalogue.TOUR_NAME] if any(map(assignment.exercises_in, catalogue.TOUR)) else []
+            return " ".join(dict.fromkeys([*tour, *lessons]))
         if lessons:
             return shlex.quote(assignment.name)
     return ""
