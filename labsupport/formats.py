@@ -47,6 +47,6 @@ class Format(NamedTuple):
 
 # Files in the earlier formats state no version. Their readers recognize them by their content.
 NOTEBOOK = Format("notebook", current=3)
-RESULTS = Format("results", current=8)
+RESULTS = Format("results", current=9)
 WORKING_FOLDER = Format("working folder", current=1)
 PROGRESS = Format("progress record", current=2)

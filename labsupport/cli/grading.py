@@ -138,7 +138,7 @@ def _add_decision_options(parser: argparse.ArgumentParser) -> None:
     add("--changes", type=Path, metavar="CSV", help=words)
     words = "with --class, export marks that lower or replace those in the LMS; may be repeated (without MARKS: all)"
     add("--accept", action="append", nargs="?", const="all", default=[], metavar="MARKS", help=words)
-    words = "with --class, also export the marks that an earlier file had, and that Canvas still lacks"
+    words = "with --class, also export the marks that an earlier file had and Canvas still lacks, and all feedback"
     add("--repeat", action="store_true", help=words)
     words = "keep your earlier decisions for the present work too; may be repeated"
     add("--reconfirm", action="append", default=[], metavar="MARKS", help=words)

@@ -62,6 +62,10 @@ PHRASES = {
         "if a spreadsheet has saved over that, restore it in the review; if you changed it, pass --accept LEARNER",
         "restore that, or keep the table as it is",
     ),
+    "export_again": Phrase(
+        "Otherwise, export them in the review, or pass a newly downloaded {source} with --class and --repeat.",
+        "Otherwise, start again with a newly downloaded {source} that lists them.",
+    ),
     "export_them": Phrase(
         "Export them in the review, or pass a newly downloaded {source} with --class.",
         "To export them, start again with a newly downloaded {source}.",
@@ -153,6 +157,10 @@ class Kind(enum.Enum):
         "Reduce the added points{in_changes}."
     )
     UNEXPORTED = "{marks} not been exported yet ({names}). {export_them}"
+    UNCONFIRMED = (
+        "No gradebook has shown these marks for {name} yet, and no file here has them any more: {names}. "
+        "If you have imported them, they are safe. {export_again}"
+    )
     SCALED_POINTS = "{changes} counts in the exercises' points, so {stated} is {scaled}"
 
 

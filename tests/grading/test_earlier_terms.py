@@ -273,6 +273,9 @@ def test_a_table_that_no_code_page_spells_as_the_record_does_is_refused_before_a
     assert decided_term.files() == before
 
 
+SENT_FOR_HOMEWORK = ("amesann_101_9002", "garciajose_107_9005")
+
+
 def tables_in(folder):
     """Return the marks, comments, versions and exported rows in a folder's tables."""
     tables = {}
@@ -284,8 +287,11 @@ def tables_in(folder):
     return tables
 
 
-def assert_as_after(step, term):
-    """Assert that a term has the tables, the feedback and the queue that its own release gave after a step."""
+def assert_as_after(step, term, sent=()):
+    """Assert that a term has the tables, the feedback and the queue that its own release gave after a step.
+
+    That release packed the pages of delivered marks again. `sent` has the start of their names.
+    """
     expected = term.folder / "expected" / step
     assert tables_in(term.out) == tables_in(expected)
     feedback = {}
@@ -295,7 +301,9 @@ def assert_as_after(step, term):
     opened = term.review().desk
     with opened.current():
         queue = [[item.owner.name, item.assignment.name] for item in items.queue(opened)]
-    assert {"queue": queue, "feedback": feedback} == json.loads((expected / "listed.json").read_bytes())
+    listed = json.loads((expected / "listed.json").read_bytes())
+    unsent = {file: [one for one in names if not one.startswith(sent)] for file, names in listed["feedback"].items()}
+    assert (queue, feedback) == (listed["queue"], {file: names for file, names in unsent.items() if names})
 
 
 @pytest.mark.parametrize("first", [StoredTerm.grade, StoredTerm.reviewed])
@@ -310,12 +318,16 @@ def test_a_deducted_term_keeps_its_marks_comments_queue_and_last_export(deducted
 
 
 @pytest.mark.parametrize(
-    ("step", "gradebook", "flags"),
-    [("not_imported", NOT_IMPORTED, []), ("repeated", NOT_IMPORTED, ["--repeat"]), ("imported", IMPORTED, [])],
+    ("step", "gradebook", "flags", "sent"),
+    [
+        ("not_imported", NOT_IMPORTED, [], SENT_FOR_HOMEWORK),
+        ("repeated", NOT_IMPORTED, ["--repeat"], ()),
+        ("imported", IMPORTED, [], ("amesann", "garciajose", "dunndee")),
+    ],
 )
-def test_a_deducted_term_exports_the_rows_that_its_release_would(deducted_term, step, gradebook, flags):
+def test_a_deducted_term_exports_the_rows_that_its_release_would(deducted_term, step, gradebook, flags, sent):
     deducted_term.grade(flags=flags, listed=(deducted_term.folder / gradebook).read_text("utf-8"))
-    assert_as_after(step, deducted_term)
+    assert_as_after(step, deducted_term, sent)
     # Canvas's penalty for Bob is not mistaken for a typed mark.
     unchosen = {row.person for row in deducted_term.done.results.differences if row.is_unchosen}
     assert unchosen == {"Cole, Cyd", "Holt, Hal"}
@@ -324,4 +336,4 @@ def test_a_deducted_term_exports_the_rows_that_its_release_would(deducted_term, 
 def test_the_review_of_a_deducted_term_exports_the_rows_that_its_release_would(deducted_term):
     gradebook = (deducted_term.folder / NOT_IMPORTED).read_text("utf-8")
     deducted_term.review().export(gradebook, {"Cole, Cyd": "replace", "Holt, Hal": "keep"})
-    assert_as_after("chosen", deducted_term)
+    assert_as_after("chosen", deducted_term, SENT_FOR_HOMEWORK)

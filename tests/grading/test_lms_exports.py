@@ -81,7 +81,7 @@ def test_a_stray_notebook_erases_no_mark_of_an_earlier_lesson(others_attach, tmp
 
 
 def test_no_table_for_canvas_has_an_empty_mark(tmp_path):
-    lms = model_lms.Canvas({name: (name, "") for name in "abc"}, {"00": 5, "01": 10})
+    lms = model_lms.Canvas({name: (name, "") for name in "abc"}, {"00": 5, "01": 10, "term": 100})
     files = {f"00/{lms.submit(name)}": RIGHT for name in "abc"}
     files |= {f"01/{lms.submit(name)}": RIGHT_SECOND for name in "ab"} | {f"01/c_3_900_{SECOND}": b""}
     done = run(tmp_path, files, listed=lms.download())

@@ -99,7 +99,7 @@ def test_a_file_with_the_name_of_an_assignments_first_export_is_backed_up(tmp_pa
     write(out / "exam.csv", "name,mark\nAnn Doe,7\n")
     with (out / "term.toml").open("a") as policy:
         policy.write('\n[assignments.exam]\npoints = 10\nmarks = "exam.csv"\n')
-    Desk(out, downloads.MODULES).export(()) if in_review else grade_into(tmp_path)
+    Desk(out, downloads.MODULES).export({}) if in_review else grade_into(tmp_path)
     copies = {path.name: path.read_text() for path in out.glob("backups/*/*")}
     assert copies == {"canvas_00.csv": "mine", "canvas_exam.csv": "mine"}
 

@@ -10,6 +10,7 @@ import re
 import pytest
 
 from labsupport.instructor.grading.review.forms import Stale
+from labsupport.instructor.grading.term.deliveries import EDITED
 from labsupport.instructor.grading.term.exporting import SAME_FILE
 from tests.grading import downloads, model_lms
 from tests.grading.downloads import FIRST, PARTLY, RIGHT, RIGHT_SECOND, UNJUDGED
@@ -91,7 +92,7 @@ def test_a_row_gives_only_the_causes_since_its_last_export(lms, grade, out):
     lms.upload(out)
     lms.edit("bob", 2)
     rows = grade(lines="ann,00,-1", listed=lms.download()).results.unchosen
-    assert [row.why for row in rows] == ["your decision", "changed in your LMS since the last export"]
+    assert [row.why for row in rows] == ["your decision", EDITED]
 
 
 def test_a_cause_that_recurs_is_the_latest_one(grade, out):
@@ -246,49 +247,15 @@ def test_a_learner_whom_the_gradebook_does_not_list_gets_no_row_and_is_named(lms
 
 def test_a_table_that_replaces_another_sections_names_the_marks_that_it_drops(lms, grade):
     done = grade(DAN, listed=other_section(lms))
-    assert done.canvas() == {"4": "5.00"} and "ann; bob; cyd" in done.results.reminders[-1]
+    assert done.canvas() == {"4": "5.00"} and "no file here has them any more: ann; bob; cyd" in done.printed
     assert grade(None, "--repeat", lines=BONUS, listed=lms.download()).canvas() == EVERYBODY
 
 
 def test_a_learner_who_has_left_causes_no_reminder(lms, grade, out):
     lms.upload(out)
     done = grade(listed="".join(line for line in lms.download().splitlines(True) if not line.startswith("bob")))
-    assert not list(out.glob("canvas_*")) and not done.results.reminders
-
-
-# ------------------------------------------------------------------------------------------------ Canvas's penalty
-
-
-@pytest.mark.parametrize("is_imported", [False, True])
-def test_a_late_attempt_after_punctual_points_is_explained(is_imported, grade, out):
-    lms = canvas(["bob"])
-    grade({"bob_1_11_a.ipynb": PARTLY}, policy="lms_deducts = true", listed=lms.download())
-    if is_imported:
-        lms.upload(out)
-    done = grade({"bob_LATE_1_12_a.ipynb": RIGHT}, listed=lms.download())
-    assert "Canvas deducts for the late attempt" in done.printed
-    assert done.canvas() == ({} if is_imported else {"1": "5.00"})
-    assert ("Keep 3.0 as the final mark" in Review(out).compare(lms.download())) == is_imported
-
-
-def test_canvass_own_deduction_is_no_typed_mark(grade):
-    lms = canvas(["bob"])
-    grade({"bob_LATE_1_11_a.ipynb": PARTLY}, policy="lms_deducts = true", listed=lms.download())
-    lms.edit("bob", 2.5)
-    done = grade(listed=lms.download())
-    assert (done.canvas(), done.status) == ({}, 0)
-    assert "No: lower" in grade(lines="bob,00,-0.25", listed=lms.download()).printed
-    assert grade(lines="bob,00,1", listed=lms.download()).canvas() == {"1": "4.00"}
-
-
-@pytest.mark.parametrize(("typed", "rows"), [({"points": "-0.5"}, ["bob"]), ({"mark": "4.5"}, [])])
-def test_a_mark_that_equals_canvass_deduction_from_the_last_one_gets_a_row(typed, rows, grade, out):
-    lms = canvas(["bob"])
-    grade({"bob_LATE_1_11_a.ipynb": RIGHT}, policy="lms_deducts = true", listed=lms.download())
-    lms.edit("bob", 4.5)
-    review = Review(out)
-    review.decide("bob", typed)
-    assert [row.person for row in review.export(lms.download()).unchosen] == rows
+    assert not list(out.glob("canvas_*")) and all("was deleted" in line for line in done.results.reminders)
+    assert not grade().results.reminders
 
 
 # ------------------------------------------------------------------------------------------------ feedback
@@ -298,7 +265,7 @@ def test_only_an_unchosen_row_holds_back_its_feedback(lms, grade, out):
     assert recipients(grade(listed=lms.download())) == ["ann", "bob"]
     lms.upload(out)
     lms.edit("bob", 2)
-    assert recipients(grade(listed=lms.download())) == recipients(grade()) == ["ann"]
+    assert recipients(grade(lines="ann,00,,,Good.", listed=lms.download())) == recipients(grade()) == ["ann"]
     assert recipients(grade(None, "--accept", listed=lms.download())) == ["ann", "bob"]
 
 
@@ -306,7 +273,7 @@ def test_a_page_for_canvas_is_named_after_the_highest_file_id(grade):
     grade({"bob_1_99_a.ipynb": RIGHT})
     done = grade({"bob_1_100_b.ipynb": PARTLY}, listed=canvas(["bob"]).download())
     assert (list(done.feedback()), done.points) == (["bob_1_100_feedback.ipynb"], {"bob": 5})
-    assert "Canvas adds a comment for every file of every upload" in done.printed
+    assert "with Re-Upload Submissions, and only once" in done.printed
 
 
 def test_a_zero_arrives_in_moodle(grade, out):

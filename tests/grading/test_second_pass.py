@@ -116,7 +116,7 @@ def test_the_second_pass_has_only_the_changed_rows_with_the_worksheets_times(num
     assert marks(done) == {9: 5.3, 4: 5, 1: 2}
     assert "2026-12-30T02:03:00+01:00" in uploaded(done)[9].values()
     assert unchosen(done) == ["Wei Zhang (5)"] and not done.results.unresolved and not done.results.open
-    assert re.search(r"6[.,]00, typed in Moodle", done.printed)
+    assert re.search(r"6[.,]00, set in Moodle", done.printed)
     assert "several notebooks" not in done.printed  # The latest version counts, as the instructor expects.
 
 
@@ -346,7 +346,7 @@ def test_a_mark_that_was_set_back_to_an_earlier_export_counts_as_typed(grade):
     lms.upload(grade(lines="ann,00.1,,,,,,,1", listed=lms.download()).out)
     lms.edit("ann", mark=3)
     done = grade(listed=lms.download())
-    assert "3.00, typed in Moodle" in done.printed and marks(done, "00") == {}
+    assert "3.00, set in Moodle" in done.printed and marks(done, "00") == {}
 
 
 def test_a_mark_returns_to_canvas_after_another_may_have_been_imported(grade):
@@ -372,5 +372,5 @@ def test_a_term_total_that_was_entered_in_canvas_stays(grade):
     grade({"ann_1_21_b.ipynb": RIGHT_SECOND, "bob_2_22_b.ipynb": RIGHT_SECOND})
     listed = "Student,ID,SIS Login ID,Term total (9)\nann,1,a,100\nbob,2,b,90"
     done = grade(listed=listed)
-    assert done.canvas("canvas_term.csv") == {} and "90, typed in Canvas" in done.printed
+    assert done.canvas("canvas_term.csv") == {} and "90, set in Canvas" in done.printed
     assert grade(None, "--accept", "bob", listed=listed).canvas("canvas_term.csv") == {"2": "86.67"}

@@ -56,7 +56,9 @@ def test_a_missed_week_counts_without_a_class_list(grade):
     grade({ANN: RIGHT, BOB: RIGHT})
     done = grade({ANN: RIGHT_SECOND})
     assert done.column("of") == {"ann": "15", "bob": "15"}
-    assert grade(listed=GRADEBOOK).canvas("canvas_term.csv") == {"1": "100.00", "2": "33.33"}
+    assert not grade(listed=GRADEBOOK).canvas("canvas_term.csv")  # Canvas would count a new column in its own total.
+    with_column = GRADEBOOK.replace("Login ID", "Login ID,Term total (9)")
+    assert grade(listed=with_column).canvas("canvas_term.csv") == {"1": "100.00", "2": "33.33"}
 
 
 def test_one_learner_who_works_ahead_causes_no_zeros(grade):
@@ -157,7 +159,7 @@ def test_a_lower_mark_needs_a_choice_even_if_the_learner_and_the_assignment_are_
 def test_a_mark_that_was_corrected_in_canvas_is_not_overwritten(flags, lines, mark, grade):
     done = grade(CANVAS_TWO | {"cedarlena_4103_9_a.ipynb": PARTLY}, listed=gradebook(cedar="4.50"))
     assert (done.status, list(done.canvas())) == (1, ["4101", "4102"])
-    assert "4.50, typed in Canvas" in done.printed
+    assert "4.50, set in Canvas" in done.printed
     done = grade(None, *flags, lines=lines, listed=gradebook(cedar="4.50"))
     assert (done.canvas().get("4103"), done.status) == (mark, 0)
 
@@ -325,7 +327,7 @@ def test_each_moodle_assignment_keeps_its_own_worksheet_and_times(grade):
     done = grade({moodle("ann", 1): RIGHT}, listed=sheet(1, 5, day=12, mark="2.70"))
     assert done.moodle()["Participant 1"] == "4.00"
     assert done.moodle(name="moodle_01.csv") == {"Participant 3": "10.00", "Participant 4": ZERO}
-    assert "5.00, typed in Moodle" in grade(listed=sheet(1, 5, day=12, mark="5.00")).printed
+    assert "5.00, set in Moodle" in grade(listed=sheet(1, 5, day=12, mark="5.00")).printed
 
 
 def test_nobody_gets_a_zero_before_their_deadline(grade):

@@ -150,9 +150,7 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
         problems = (*course.problems, *found.problems, *outputs.back_up_changed(out, term.ledger.names))
         found = dataclasses.replace(found, problems=problems, weaknesses=course.weaknesses)
         stamps = Stamps(out, version=f"{course.fingerprint} {found.seed}")
-        rows = term.ledger.rows.items()
-        unchosen = {(learner, name) for learner, own in rows for name, row in own.items() if row.is_unchosen}
-        found = exports.write(found, out, imports, unchosen, term.ledger.names, stamps)
+        found = exports.write(found, out, imports, term.ledger.names, stamps)
         tables.write(found, out, stamps)
         register.write(
             filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, term.ledger.versions, out
@@ -396,9 +394,12 @@ def _show_export(found: Results, out: Path) -> None:
     if differing:
         print()
     elif found.differences:
-        print(f"{found.system} already has every decided mark.")
+        exception = ", except in the rows that you have left" if differences.left(found) else ""
+        print(f"{found.system} already has every decided mark{exception}.")
+    review = review_advice.command_for(out)
+    if differences.possible_penalties(found):
+        print(f"To leave Canvas's late penalties as they are, press one button under Export in: {review}")
     if any(row.is_unchosen for row in found.differences):
-        review = review_advice.command_for(out)
         print(
             f"To lower or replace a mark in {found.system}, add --accept LEARNER, or choose under Export in: {review}"
         )

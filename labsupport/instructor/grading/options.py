@@ -26,7 +26,7 @@ class Options:
         changes: A table to read instead of the results folder's changes.csv.
         regrade: Whether to judge answers again if their verdicts come from another version of the course.
         repeat: Whether `roster` is newer than the last import, so that the rows which it lacks can be written again.
-        chosen: The rows that were chosen on the Export page, or None if the run does not come from there.
+        chosen: The choice on each row of the Export page, or None if the run does not come from there.
         broker, results, tls_ca: The servers for grading on other machines. See `remote.addresses`.
         needs_consent: Whether to stop before anything is stored if submitted code would run on this machine.
     """
@@ -54,7 +54,7 @@ class Options:
     submitted: str = ""
     accept: Sequence[str] = ()
     repeat: bool = False
-    chosen: Collection[str] | None = None
+    chosen: Mapping[str, str] | None = None
     reconfirm: Sequence[str] = ()
     remove: Sequence[str] = ()
     replace: bool = False

@@ -501,11 +501,12 @@ class Status(enum.Enum):
     WRITTEN_BEFORE = enum.auto()
     LOWER = enum.auto()
     TYPED = enum.auto()
+    LEFT = enum.auto()
 
 
 @dataclasses.dataclass
 class Difference:
-    """One row of an LMS's gradebook beside the mark for it. `term.deliveries` fills in the last four fields.
+    """One row of an LMS's gradebook beside the mark for it. An export fills in the fields from `status` on.
 
     Attributes:
         learner, person: The name in the results, and the one in the LMS. They differ for the members of a group.
@@ -517,7 +518,11 @@ class Difference:
         is_listed: Whether the gradebook has this row.
         needs_comment: Whether the comment beside the mark in Moodle is missing or out of date.
         explained: The earlier mark that this comment explains.
-        is_typed: Whether a person has entered `shown`. A late attempt can also give a row the status `TYPED`.
+        display_error: How far `shown` can be from the stored value, if Moodle displays fewer than two decimals.
+        canvas_deducts: Whether the row is for Canvas, and the assignment has ``lms_deducts``.
+        is_typed: Whether a person or the LMS has set `shown`. A late attempt can also give a row the status `TYPED`.
+        may_be_penalty: Whether `shown` looks like the exported mark after Canvas's late penalty.
+        has_new_page: Whether this export packs a feedback page for Canvas that no earlier one had.
     """
 
     learner: str
@@ -531,10 +536,14 @@ class Difference:
     is_listed: bool = True
     needs_comment: bool = False
     explained: float | None = None
+    display_error: float = 0.0
+    canvas_deducts: bool = False
     status: Status = Status.SAME
     why: str = ""
     is_typed: bool = False
+    may_be_penalty: bool = False
     is_written: bool = False
+    has_new_page: bool = False
 
     @property
     def key(self) -> str:
@@ -549,7 +558,25 @@ class Difference:
     @property
     def is_unchosen(self) -> bool:
         """Whether the row is left out because it needs the instructor's choice."""
-        return self.status in (Status.LOWER, Status.TYPED) and not self.is_written
+        return self.status in (Status.LOWER, Status.TYPED) and not self.is_written and not self.may_be_penalty
+
+    @property
+    def is_delivered(self) -> bool:
+        """Whether the gradebook shows the mark, or the instructor has left the row."""
+        return self.status in (Status.SAME, Status.LEFT)
+
+    @property
+    def is_late_in_canvas(self) -> bool:
+        """Whether Canvas may deduct its own late penalty from the mark."""
+        paper = self.paper
+        return self.canvas_deducts and paper is not None and (paper.late or any(one.late for one in paper.submissions))
+
+    @property
+    def can_be_left(self) -> bool:
+        """Whether Canvas may have set the value itself. Its penalty can also turn a mark into an earlier one."""
+        if self.status is Status.WRITTEN_BEFORE:
+            return self.is_late_in_canvas and bool(self.shown)
+        return self.canvas_deducts and self.status is Status.TYPED
 
 
 @dataclasses.dataclass(frozen=True)
@@ -567,6 +594,7 @@ class Results:
         exports: The files that remain to be imported into an LMS.
         system: See `exporting.system_of`.
         differences: The decided marks in the gradebook that was given for this run.
+        withheld_pages: See `receipts.withheld_pages`.
         fallen: See `exporting.fallen`. Only an export from the review has them.
         reminders: What the instructor must still do to bring every decided mark into the LMS.
         changes_file: The table that ``--changes`` has named, or an empty string.
@@ -585,6 +613,7 @@ class Results:
     exports: tuple[Export, ...] = ()
     system: str = ""
     differences: tuple[Difference, ...] = ()
+    withheld_pages: frozenset[tuple[str, str]] = frozenset()
     reminders: tuple[str, ...] = ()
     fallen: tuple[Change, ...] = ()
     changes_file: str = ""

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from labsupport.environment import ROOT
+from labsupport.instructor.grading.results import Status
 from labsupport.instructor.grading.review import desk, server, views
 from labsupport.processes.owned import OwnedProcess
 from tests.grading import downloads
@@ -59,7 +60,7 @@ class _Fields(html.parser.HTMLParser):
         self._in_textarea = tag == "textarea"
         if "checked" in own:
             self.found[self._name] = "on"
-        elif own.get("name", "").startswith("choice"):
+        elif own.get("name", "").startswith(("choice", "leave")):
             pass  # No question's button is pressed, and no row is chosen, unless the test says so.
         elif "selected" in own or (tag in ("input", "button") and "value" in own and own.get("type") != "radio"):
             self.found[self._name] = own["value"]
@@ -106,11 +107,13 @@ class Review:
         )
         return self.page("export", **dict(urllib.parse.parse_qsl(saved.next.partition("?")[2])))
 
-    def export(self, gradebook="", choices=()):
-        """Export through the page, and return the results. `choices` maps a name in the LMS to "keep" or "replace"."""
+    def export(self, gradebook="", choices=(), leaves_late=False):
+        """Export through the page, and return the results. `choices` maps a name in the LMS to a choice's value."""
         form = fields(self.compare(gradebook)) if gradebook else {}
+        if leaves_late:
+            form["leave-late"] = "yes"
         for row in self.desk.compared().differences if gradebook else ():
-            if row.is_unchosen and row.person in choices:
+            if (row.is_unchosen or row.can_be_left or row.status is Status.LEFT) and row.person in choices:
                 form[f"choice-{row.key}"] = choices[row.person]
         self.post("export", form)
         return self.desk.exported

@@ -110,7 +110,7 @@ def test_a_review_survives_a_kill_and_exports_the_same_marks_as_changes_csv(tmp_
         enter(page, " ", then="Gus")
         follow(page, page.get_by_role("link", name="Export"), then="Export marks to Canvas")
         give(page, CLASS)
-        expect(page.get_by_role("row", name="Cy")).to_contain_text("4, typed in Canvas")
+        expect(page.get_by_role("row", name="Cy")).to_contain_text("4, set in Canvas")
         expect(page.locator("main")).to_contain_text("Excuse in Canvas yourself: Gus.")
         page.get_by_label("Replace it with 5").press(" ")
         follow(page, page.get_by_role("button", name="Write the files"), then="Import these files")

@@ -157,25 +157,29 @@ def upload(results: Results, roster: Roster, is_given: bool) -> Upload:
             )
         elif (factor := plan.factor(lesson, column.maximum)) is not None:
             column = column._replace(maximum=lesson.points * factor)
-            rows = _of_lesson(results, lesson, column, factor, plan)
+            rows = _of_lesson(results, lesson, roster, column, factor, plan)
             plan.imports.append(_import(lesson.name, column, plan.without_repeats(rows), is_given))
-    # Only Canvas knows the totals after its own late penalties.
-    if results.has_totals and not any(lesson.rules.lms_deducts for lesson in results.lessons):
-        column = totals_column(roster)
+    # Only Canvas knows the totals after its own late penalties. Without the column, it would offer to create an
+    # assignment of 100 points, which counts toward its own total.
+    column = totals_column(roster)
+    has_column = column.position is not None
+    if has_column and results.has_totals and not any(lesson.rules.lms_deducts for lesson in results.lessons):
         rows = []
         for learner in results.learners:
             if learner.percent is not None:
-                rows += _rows(learner, TERM, learner.percent, column)
+                rows += _rows(learner, roster, TERM, learner.percent, column)
         plan.imports.append(_import(TERM, column, list({row.key: row for row in rows}.values()), is_given))
     return plan
 
 
-def _of_lesson(results: Results, lesson: Assignment, column: Column, factor: float, plan: Upload) -> list[Difference]:
+def _of_lesson(
+    results: Results, lesson: Assignment, roster: Roster, column: Column, factor: float, plan: Upload
+) -> list[Difference]:
     """Return the rows for one assignment, and explain in `plan` what else the instructor must do."""
     final = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final]
     rows = []
     for learner, paper in final:
-        rows += _rows(learner, lesson.name, paper.exported_points, column, factor, paper)
+        rows += _rows(learner, roster, lesson.name, paper.exported_points, column, factor, paper)
     if any(
         file.lms and file.lms.is_anonymous for learner, paper in final if not learner.listed for file in paper.files
     ):
@@ -194,15 +198,26 @@ def _of_lesson(results: Results, lesson: Assignment, column: Column, factor: flo
 
 
 def _rows(
-    learner: Learner, assignment: str, points: float, column: Column, factor: float = 1.0, paper: Paper | None = None
+    learner: Learner,
+    roster: Roster,
+    assignment: str,
+    points: float,
+    column: Column,
+    factor: float = 1.0,
+    paper: Paper | None = None,
 ) -> list[Difference]:
     """Return a learner's row. A group has one for each member, and a learner whom no class list has gets none."""
     rows = []
-    for entry in (entry for entry in learner.listed if not column.is_excused(entry)):
+    for known in learner.listed:
+        listed = roster.counterpart(known)
+        entry = listed or known
+        if column.is_excused(entry):
+            continue
         shown = entry.row.cell(column.position)
         cells = [as_text(entry.name), entry.id, "", "", "", f"{points * factor:.2f}"]
-        row = Difference(learner.name, entry.name, assignment, points, factor, "", cells, paper, not entry.has_left)
+        row = Difference(learner.name, entry.name, assignment, points, factor, "", cells, paper, listed is not None)
         row.shown = "" if shown in NO_MARK else shown
+        row.canvas_deducts = paper is not None and paper.lesson.rules.lms_deducts
         rows.append(row)
     return rows
 
@@ -215,4 +230,5 @@ def _import(assignment: str, column: Column, rows: Sequence[Difference], is_give
         marks = "1 mark" if count == 1 else f"{count} marks"
         return f'Import it ({marks}) in Canvas\'s gradebook now, and only once. It fills the column "{column.title}".'
 
-    return Import(assignment, file_name(assignment), is_given, rows, render, advice)
+    absent = {row.learner for row in rows} - {row.learner for row in rows if row.is_listed}
+    return Import(assignment, file_name(assignment), is_given, rows, render, advice, absent=absent)

@@ -8,12 +8,26 @@ from labsupport.instructor.grading.results import Difference, Results, Status
 
 
 def by_assignment(results: Results) -> dict[str, list[Difference]]:
-    """Return the rows that differ from the gradebook. Those that need a choice come first."""
+    """Return the rows that differ from the gradebook and are not left. Those that need a choice come first."""
     found: dict[str, list[Difference]] = {}
     for row in results.differences:
-        if row.status is not Status.SAME or row.is_written:
+        if not row.is_delivered or row.is_written:
             found.setdefault(row.assignment, []).append(row)
-    return {name: sorted(rows, key=lambda row: not row.is_unchosen) for name, rows in found.items()}
+    return {name: sorted(rows, key=_urgency) for name, rows in found.items()}
+
+
+def _urgency(row: Difference) -> tuple[bool, bool]:
+    return not row.is_unchosen, not row.may_be_penalty
+
+
+def left(results: Results) -> list[Difference]:
+    """Return the rows that the instructor has left as they are in Canvas."""
+    return [row for row in results.differences if row.status is Status.LEFT]
+
+
+def possible_penalties(results: Results) -> list[Difference]:
+    """Return the rows that the Export page leaves with one button."""
+    return [row for row in results.differences if row.may_be_penalty and not row.is_written]
 
 
 def is_of_group(row: Difference) -> bool:
@@ -31,7 +45,7 @@ def heading(rows: Sequence[Difference], system: str) -> str:
 
 def present(row: Difference, system: str) -> str:
     """Return what the LMS has now."""
-    return f"{row.shown}, typed in {system}" if row.is_typed else row.shown or "–"
+    return f"{row.shown}, set in {system}" if row.is_typed else row.shown or "–"
 
 
 def action(row: Difference, system: str) -> str:
@@ -40,6 +54,6 @@ def action(row: Difference, system: str) -> str:
         return f"{'Yes' if row.is_written else 'No'}: written before"
     if row.is_written:
         return "Yes"
-    if row.is_unchosen:
+    if row.is_unchosen or row.may_be_penalty:
         return "No: lower" if row.status is Status.LOWER else "No: it would replace that mark"
     return "Recomputed after your choice on its marks"

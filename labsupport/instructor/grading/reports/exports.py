@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
+from labsupport.files import write_atomically
 from labsupport.instructor.grading.intake.instructor import NO_CHANGE
 from labsupport.instructor.grading.intake.lms_names import System
 from labsupport.instructor.grading.reports import canvas, feedback, moodle, tables
@@ -16,52 +17,48 @@ from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
 from labsupport.instructor.grading.results import Export, Learner, Paper, Results
 
-DELETED = "{file} was deleted, because it is out of date. If you had not imported it, export its marks again."
-REPLACED = (
-    "The previous {file} had marks of learners whom this gradebook does not list. If you had not "
-    "imported it, export them again with their own gradebook: {names}."
-)
+# Why a file is deleted, by its extension.
+DELETED = {
+    ".csv": "the marks have arrived or are out of date.",
+    ".zip": "the pages were sent, wait for their marks or belong to another gradebook.",
+}
 
 
-def write(
-    results: Results,
-    folder: Path,
-    imports: Sequence[Import],
-    unchosen: Collection[tuple[str, str]],
-    names: Sequence[str],
-    stamps: Stamps,
-) -> Results:
+def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequence[str], stamps: Stamps) -> Results:
     """Write the files for the LMS. Return `results` with the list of those files.
 
     Args:
-        unchosen: The learner and the assignment of each mark whose row was left out. Its feedback waits with it.
         names: The names of all assignments that have ever been exported.
     """
     listed = []
-    reminders = []
     for table in imports:
-        path = folder / table.file
-        stored = tables.read_csv(path)
         if rows := table.written:
-            if dropped := [row.person for row in table.rows_in(stored) if not row.is_listed]:
-                reminders.append(REPLACED.format(file=table.file, names=some(dropped)))
-            tables.write_csv(path, table.render(rows))
+            write_atomically(folder / table.file, tables.for_lms(table.render(rows)))
             listed.append(Export(table.file, table.advice(len(rows)), is_new=True))
-        elif table.is_pending(stored):
+        elif table.keeps_file:
             listed.append(Export(table.file, "An earlier export wrote it. Import it only if you have not done so yet."))
-        elif path.exists() and not table.is_given:
-            reminders.append(DELETED.format(file=table.file))
+    with_news = {row.assignment for row in results.differences if row.is_written or row.has_new_page}
     for lesson in results.lessons:
-        own = _by_recipient(results, lesson, unchosen)
+        own = _by_recipient(results, lesson, results.withheld_pages)
         if own.learners:
             path = folder / _archive_name(lesson.name)
             stamps.refresh(path, own.learners, functools.partial(feedback.write, own, lesson, path))
-            is_new = any(row.is_written and row.assignment == lesson.name for row in results.differences)
-            listed.append(Export(path.name, _feedback_advice(results, own, lesson), is_new))
+            listed.append(Export(path.name, _feedback_advice(results, own, lesson), lesson.name in with_news))
     earlier = {file for name in names for file in names_for(name)}
-    for name in {canvas.TOTALS, *earlier} - {export.name for export in listed}:
-        (folder / name).unlink(missing_ok=True)
-    return dataclasses.replace(results, exports=tuple(listed), reminders=(*results.reminders, *reminders))
+    unneeded = {canvas.TOTALS, *earlier} - {export.name for export in listed}
+    deleted = sorted(name for name in unneeded if (folder / name).exists())
+    for name in deleted:
+        (folder / name).unlink()
+    return dataclasses.replace(results, exports=tuple(listed), reminders=(*results.reminders, *_announced(deleted)))
+
+
+def _announced(deleted: Sequence[str]) -> list[str]:
+    """Return a line on the deleted tables, and one on the deleted feedback."""
+    lines = []
+    for extension, reason in DELETED.items():
+        if names := [name for name in deleted if name.endswith(extension)]:
+            lines.append(f"{', '.join(names)} {'was' if len(names) == 1 else 'were'} deleted, because {reason}")
+    return lines
 
 
 def names_for(assignment: str) -> list[str]:
@@ -77,10 +74,7 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     files = [file for learner in own.learners for file in learner.papers[0].files]
     advice = f"Upload it after the marks, as multiple feedback files ({len(own.learners)})."
     if any(file.system is System.CANVAS for file in files):
-        advice = (
-            f"Upload it with Re-Upload Submissions ({len(own.learners)} in all). Canvas adds a comment for every file "
-            "of every upload, so first delete the files that you have already sent."
-        )
+        advice = f"Upload it ({len(own.learners)} in all) with Re-Upload Submissions, and only once."
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
     if without := [learner.name for learner, paper in papers if not any(file.reply for file in paper.files)]:
         advice += f" It has no file for work that came in another way, so send these pages yourself: {some(without)}."

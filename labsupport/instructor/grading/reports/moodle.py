@@ -15,6 +15,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import datetime
+import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
@@ -163,6 +164,7 @@ def _import(
     rows = []
     updates: dict[str, comments.Update] = {}
     too_high = []
+    display_error = _display_error(sheet.roster)
     for learner, paper in results.papers(lesson):
         if paper.is_final and paper.exported_points > lesson.points:
             too_high.append(learner.name)
@@ -172,6 +174,7 @@ def _import(
                 row, update = _row(
                     sheet, entry, learner.name, paper, factor, known.get((learner.name, lesson.name), ())
                 )
+                row.display_error = display_error
                 rows.append(row)
                 updates[row.key] = update
     if too_high:
@@ -199,9 +202,25 @@ def _import(
             )
         return text
 
-    return Import(
-        lesson.name, file_name(lesson.name), is_given, plan.without_repeats(rows), render, advice, skips_stale_rows=True
-    )
+    absent = {learner.name for learner in results.learners if learner.listed and not sheet.entries[learner.name]}
+    exported = plan.without_repeats(rows)
+    file = file_name(lesson.name)
+    return Import(lesson.name, file, is_given, exported, render, advice, skips_stale_rows=True, absent=absent)
+
+
+def _display_error(roster: Roster) -> float:
+    """Return how far a worksheet's marks can be from the exported ones, which have two decimals.
+
+    Moodle prints the marks and the maximum with the grade item's decimals. A spreadsheet drops trailing zeros, so the
+    cell with the most decimals counts.
+    """
+    assert roster.worksheet is not None
+    column = roster.worksheet.grade_column
+    if column is None:
+        return 0.0
+    cells = [entry.row.cell(position) for entry in roster.entries for position in (column, column + 1)]
+    decimals = max(map(len, re.findall(r"[.,](\d+)", " ".join(cells))), default=0)
+    return 0.5 * 10.0**-decimals if decimals < 2 else 0.0
 
 
 def _row(

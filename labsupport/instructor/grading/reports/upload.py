@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Callable, Sequence
+import functools
+from collections.abc import Callable, Collection, Sequence
 
 from labsupport.instructor.grading.policy.rules import Assignment
 from labsupport.instructor.grading.results import Difference, Status
@@ -21,6 +22,8 @@ class Import:
         render: Returns the file's table for some of the rows.
         advice: Returns what to do with a file that has this number of rows.
         skips_stale_rows: Whether the LMS ignores a row that has changed there since the gradebook was downloaded.
+        absent: The learners who are on another class list, but not in the gradebook that the file is made for.
+        stored: The table that an earlier export has left in the results folder.
     """
 
     assignment: str
@@ -30,23 +33,31 @@ class Import:
     render: Callable[[Sequence[Difference]], list[list[str]]]
     advice: Callable[[int], str]
     skips_stale_rows: bool = False
+    absent: Collection[str] = ()
+    stored: Sequence[Sequence[str]] = ()
 
     @property
     def written(self) -> list[Difference]:
         """The rows of this export."""
         return [row for row in self.rows if row.is_written]
 
-    def rows_in(self, stored: Sequence[Sequence[str]]) -> list[Difference]:
-        """Return the present rows of the learners in an earlier export's table."""
-        people = {tuple(row[:2]) for row in stored}
-        return [one for one in self.rows if tuple(one.cells[:2]) in people]
+    @functools.cached_property
+    def stored_rows(self) -> list[Difference]:
+        """The rows whose present cells are in the file that an earlier export has left in the results folder."""
+        stored = set(map(tuple, self.stored))
+        people = {cells[:2] for cells in stored}
+        rows = [row for row in self.rows if tuple(row.cells[:2]) in people]
+        # A file for Moodle may lack the column of the comments.
+        return [row for row in rows if tuple(row.cells) in stored or tuple(self.render([row])[-1]) in stored]
 
-    def is_pending(self, stored: Sequence[Sequence[str]]) -> bool:
-        """Return whether an earlier export's table has only rows that are still right, and that the LMS may lack."""
-        rows = self.rows_in(stored)
-        if self.is_given and any(one.is_listed and one.status is not Status.WRITTEN_BEFORE for one in rows):
+    @property
+    def keeps_file(self) -> bool:
+        """Whether the earlier file stays, because each of its rows is still right and the LMS may lack one of them."""
+        rows = self.stored_rows
+        if self.written or not rows or sorted(self.render(rows)) != sorted(map(list, self.stored)):
             return False
-        return bool(rows) and sorted(self.render(rows)) == sorted(map(list, stored))
+        compared = {row.status for row in rows if self.is_given and row.is_listed}
+        return compared in (set(), {Status.WRITTEN_BEFORE}, {Status.WRITTEN_BEFORE, Status.SAME})
 
 
 @dataclasses.dataclass

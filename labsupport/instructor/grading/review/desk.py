@@ -124,7 +124,7 @@ class Desk:
             )
         self._load_course()
 
-    def _load(self, chosen: Collection[str] | None = None) -> None:
+    def _load(self, chosen: Mapping[str, str] | None = None) -> None:
         """Read the whole record. The pool only parses files that the journal lacks; no answer is run.
 
         Args:
@@ -139,7 +139,7 @@ class Desk:
             self._journal = migration.prepared(self.out)
         stored = self._journal
         with Downloads(self.out) as downloads, Pool(course.settings, 0) as pool:
-            with self._options(chosen or ()) as options:
+            with self._options(chosen or {}) as options:
                 self.term = Term(self.out, options, course.lessons, stored, downloads)
             path = self.term.changes_path
             self._table_state = self._states_of(path)
@@ -167,7 +167,7 @@ class Desk:
         self._record_state = _states(self._inputs)
 
     @contextlib.contextmanager
-    def _options(self, chosen: Collection[str]) -> Iterator[Options]:
+    def _options(self, chosen: Mapping[str, str]) -> Iterator[Options]:
         """Yield the options of an export with the gradebook `given`, which the instructor has just downloaded."""
         if not self.given:
             yield Options(chosen=chosen)
@@ -324,7 +324,7 @@ class Desk:
         """Return what an export would find and write, without any choice."""
         return self.term.preview_export(self.filed, self.verdicts, self.losses)
 
-    def export(self, chosen: Collection[str]) -> None:
+    def export(self, chosen: Mapping[str, str]) -> None:
         """Enter the marks into the ledger, and write all reports."""
         self._load(chosen)
         self.has_unexported = False

@@ -15,6 +15,7 @@ from labsupport.instructor.grading.results import Difference, Results, Status
 from labsupport.instructor.grading.review.desk import Desk, Given
 from labsupport.instructor.grading.review.forms import Edits, Form, Saved, Stale
 from labsupport.instructor.grading.review.items import Item, link
+from labsupport.instructor.grading.term.deliveries import LEAVE, REPLACE
 from labsupport.instructor.grading.term.submitted import short_hash
 
 SOURCES = "choose Canvas's gradebook export, or the assignment's grading worksheet from Moodle"
@@ -22,7 +23,9 @@ SOURCES = "choose Canvas's gradebook export, or the assignment's grading workshe
 
 def stamp(results: Results) -> str:
     """Return a hash of the rows that a page shows, so that no export has a row which the instructor has not seen."""
-    return short_hash([(row.key, row.shown, row.cells, row.status, row.is_written) for row in results.differences])
+    return short_hash(
+        [(row.key, row.shown, row.cells, row.status, row.may_be_penalty, row.is_written) for row in results.differences]
+    )
 
 
 def kept_mark(row: Difference) -> float | None:
@@ -41,17 +44,11 @@ def read_gradebook(desk: Desk, form: Form) -> Saved:
     except binascii.Error:
         raise LearnerError("The file did not arrive whole.", do="choose it again") from None
     is_workbook = PurePath(form["name"]).suffix.lower() == ".xlsx"
-    known = {entry.key for owner in desk.owners.values() for entry in owner.listed}
     desk.use_gradebook(Given("gradebook.xlsx" if is_workbook else "gradebook.csv", contents))
     roster = desk.term.lists.current
-    problem = ""
     if not roster.is_canvas and not roster.worksheet:
-        problem = "This file is a class list, but not a gradebook."
-    elif known and all(known.isdisjoint((entry.key, *entry.replaces)) for entry in roster.entries):
-        problem = "This gradebook lists none of your learners. To add a section, grade its work with it in --class."
-    if problem:
         desk.use_gradebook(None)
-        raise LearnerError(problem, do=SOURCES)
+        raise LearnerError("This file is a class list, but not a gradebook.", do=SOURCES)
     return Saved("", link("export", gradebook=desk.term.lists.name))
 
 
@@ -62,11 +59,13 @@ def write_files(desk: Desk, form: Form) -> Saved:
     if form["gradebook"] and (not desk.given or form["stamp"] != stamp(desk.compared())):
         raise Stale
     edits = Edits(desk)
-    chosen = []
+    chosen = {}
     for row in desk.compared().differences if desk.given else ():
         choice = form[f"choice-{row.key}"]
-        if choice == "replace":
-            chosen.append(row.key)
+        if not choice and row.may_be_penalty and form["leave-late"]:
+            choice = LEAVE
+        if choice in (REPLACE, LEAVE):
+            chosen[row.key] = choice
         elif choice == "keep" and row.paper and (mark := kept_mark(row)) is not None:
             key = Item(desk, row.learner, row.assignment).key(row.assignment)
             edits.add(Edit(key, {"mark": f"{mark:g}"}, seen=row.paper.work))

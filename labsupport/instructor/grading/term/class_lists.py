@@ -70,6 +70,14 @@ class ClassLists:
         """The latest class list. It is empty if the term has none."""
         return self[self.name]
 
+    @property
+    def canvas(self) -> roster.Roster | None:
+        """The latest gradebook from Canvas, unless a worksheet from Moodle has followed it."""
+        for name in (self.name, *reversed(self.history)):
+            if self[name].is_canvas or self[name].worksheet:
+                return self[name] if self[name].is_canvas else None
+        return None
+
     def groups(self, download: Download) -> set[frozenset[str]]:
         """Return the learners in each group of the last list that a download was graded with."""
         last = download.class_lists[-1] if download.class_lists else ""

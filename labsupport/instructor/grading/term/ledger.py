@@ -68,7 +68,11 @@ class Row:
         judged, points: See `Paper.standing`. They are None in a row from an earlier format.
         causes: Why the mark differs from the previous one that was written, or that a gradebook showed.
         exported: The different marks that were written and may be in the LMS, the latest last.
+        superseded: The earlier marks that were written, and that a gradebook has shown to be replaced.
         lms_text: What the LMS showed when the latest one was written.
+        written_with: The name of the gradebook that it was written with, until it is delivered. See `term.receipts`.
+        left, left_mark: The values in Canvas that the instructor has left, by learner's ID, and the mark at that time.
+        packed, packed_with: The last `page` that was packed for Canvas, and with which gradebook, until it is sent.
         comments: The different comments that were exported to Moodle, the latest last.
         accepted: The value in the column accept of changes.csv, once an export has used it.
         is_unchosen: Whether the last export left the mark out, because it needs the instructor's choice.
@@ -89,13 +93,29 @@ class Row:
     points: float | None = None
     causes: tuple[str, ...] = ()
     exported: tuple[Score, ...] = ()
+    superseded: tuple[Score, ...] = ()
     lms_text: str = ""
+    written_with: str = ""
+    left: dict[str, str] = dataclasses.field(default_factory=dict)
+    left_mark: Score | None = None
+    packed: str = ""
+    packed_with: str = ""
     comments: tuple[Comment, ...] = ()
     accepted: float | None = None
     is_unchosen: bool = False
     reported: float = 0.0
     is_unchecked: bool = False
     is_kept: bool = False
+
+    def is_exported(self, score: Score) -> bool:
+        """Return whether the LMS needs no row for this mark, because it was the last one written or its row is left."""
+        return not self.is_unchosen and (self.exported[-1:] == (score,) or self.left_mark == score)
+
+    @property
+    def page(self) -> str:
+        """A hash of everything that the learner's feedback page is made from."""
+        verdicts = sorted((exercise, float(points)) for exercise, points in self.verdicts.items())
+        return short_hash(self.shown, self.work, self.decisions, verdicts, float(self.late_percent))
 
     @property
     def standing(self) -> Standing:
@@ -129,7 +149,8 @@ class Ledger:
         addressees: See `Addressees`.
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
-        unfinished: The `Difference.key` of each row that is being written. It is empty after a complete run.
+        unfinished: The `Difference.key` of each row that an export has chosen to write, until a file has it.
+        tables: The digest of every table that was written for an LMS.
         versions: The `Work.labels` by learner and lesson. A removed version stays, so that no label is used again.
     """
 
@@ -147,6 +168,7 @@ class Ledger:
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
     has_deliveries: bool = False
     unfinished: tuple[str, ...] = ()
+    tables: tuple[str, ...] = ()
     versions: dict[str, dict[str, tuple[str, ...]]] = dataclasses.field(default_factory=dict)
 
     @classmethod
@@ -297,7 +319,7 @@ class Ledger:
                 cause = "its submissions, its assignment or the class list changed"
                 advice = "; if you imported the mark, delete it in the LMS" if old.exported else ""
                 changes.append(Change(time, owner, name, old.shown, NO_MARK, cause + advice))
-                self.rows[owner][name] = Row(exported=old.exported, comments=old.comments)
+                self.rows[owner][name] = Row(exported=old.exported, superseded=old.superseded, comments=old.comments)
         self.rules = {one.name: _settings(one) for one in results.lessons}
         self.names = tuple(sorted({*self.names, *self.rules}))
         self.history += tuple(changes)

@@ -40,6 +40,7 @@ from labsupport.instructor.grading.term import (
     misplaced,
     reviewed,
     submitted,
+    wrong_gradebooks,
 )
 from labsupport.instructor.grading.term.class_lists import ClassLists, name_of
 from labsupport.instructor.grading.term.deliveries import Consent
@@ -100,6 +101,8 @@ class Term:
         if self._file.is_new:
             self._earlier.describe(self._file)
             self.ledger.assigned = ()
+        if options.roster:
+            wrong_gradebooks.refuse_own_table(options.roster, self.ledger)
         if not stored:
             self._warnings += self._earlier.notes
         if self.ledger.class_list_path and self._file.get("class_list") is None:
@@ -317,7 +320,10 @@ class Term:
             do = f"pass a folder, a zip file or notebooks; files in the results folder {self._out} are ignored"
             raise LearnerError(f"No submissions were found in {', '.join(places)}.", do=do)
         self._submitted = found
-        return self._filed(found)
+        filed = self._filed(found)
+        if self._options.roster and not places and not self._options.remove:
+            wrong_gradebooks.refuse_strangers(self.lists, filed, self.ledger)
+        return filed
 
     def _read(self, files: collect.Files, lessons: Mapping[str, Lesson]) -> submitted.Submitted:
         authors = self.changes.sole_authors
@@ -658,10 +664,12 @@ class Term:
         ledger.enter(found, datetime.datetime.now().astimezone())
         earlier_comments.adopt_exports(ledger, found, self._out)
         comments = earlier_comments.known(ledger, filed, verdicts, sheets)
-        consent = Consent(self._accepted, options.chosen or (), options.repeat) if options.roster else None
+        # The Export page repeats the marks that a gradebook lacks, but never the feedback that was sent.
+        packs_all = options.repeat and options.chosen is None
+        consent = Consent(self._accepted, options.chosen or {}, options.repeat, packs_all) if options.roster else None
         if options.chosen is not None:
             found = dataclasses.replace(found, fallen=exporting.fallen(found, ledger))
-        return exporting.planned(found, ledger, self.lists, sheets, comments, consent)
+        return exporting.planned(found, ledger, self.lists, sheets, comments, consent, self._out)
 
     def preview(
         self, filed: Filed, verdicts: Verdicts, assignments: Collection[str], losses: Sequence[reviewed.Loss]
@@ -680,9 +688,15 @@ class Term:
 
     def _report_newcomers(self, found: Results) -> None:
         """Warn about the zeros of new learners for assignments that were graded before they joined."""
+        # An interrupted run has entered its newcomers into the ledger, but has not reported them.
+        count = self._journal.get(REPORTED, int) or 0
+        reported = self.ledger.history[:count]
+        graded = {one.assignment for one in reported}
+        unreported = {one.learner for one in self.ledger.history[count:] if one.is_new and one.assignment in graded}
+        known = self.ledger.rows.keys() - unreported.difference(one.learner for one in reported)
         for assignment in found.lessons:
             zeros = [one for one, paper in found.papers(assignment) if not paper.files and not any(paper.changes)]
-            names = [one.name for one in zeros if one.name not in self.ledger.rows and not one.is_anonymous]
+            names = [one.name for one in zeros if one.name not in known and not one.is_anonymous]
             if names and assignment.exercises and assignment.name in self.ledger.rules:
                 self._warnings.append(
                     f"These learners are new in the class, and get 0 for {assignment.name} unless you excuse them: "
@@ -703,8 +717,8 @@ class Term:
 
     def reported(self, found: Results) -> None:
         """Note that the reports are complete. After an interruption, the next run reports the same changes."""
-        if self.ledger.unfinished:
-            self.ledger.unfinished = ()
+        if written := {row.key for row in found.differences if row.is_written}:
+            self.ledger.unfinished = tuple(key for key in self.ledger.unfinished if key not in written)
             self.ledger.save(self._out)
         if found.known_warnings != tuple(found.warnings):
             self._journal.put(WARNINGS, found.warnings)
