@@ -59,6 +59,7 @@ class Assembled:
         is_begun: Whether the exercise's own functions or classes differ from the starter code.
         is_written: Whether `code` is a text for the instructor to mark. No check runs, so `missing` is set too.
         has_other_tests: Whether the notebook's test cell differs from the question's, which runs instead.
+        in_test_cell: If there is nothing to grade, the code of an edited test cell that defines a name in `takes`.
     """
 
     exercise: str
@@ -81,6 +82,7 @@ class Assembled:
     is_begun: bool = False
     is_written: bool = False
     has_other_tests: bool = False
+    in_test_cell: str = ""
 
     @property
     def has_work(self) -> bool:
@@ -223,16 +225,19 @@ class Pristine:
         """Return the answer to each exercise that has a check, given a submission's cells."""
         submission = Submission(cells, self.cells)
         saved = {verdict for cell in cells for verdict in cell.saved_verdicts}
-        answers = [
-            dataclasses.replace(
-                self._answer(exercise, submission),
-                saved_pass=(exercise.id, "pass") in saved,
-                takes=tuple(exercise.takes),
-                checked_file=submission.checked_file(exercise),
-                has_other_tests=self._has_other_tests(exercise, cells),
+        answers = []
+        for exercise in checked(self.lesson):
+            answer = self._answer(exercise, submission)
+            answers.append(
+                dataclasses.replace(
+                    answer,
+                    saved_pass=(exercise.id, "pass") in saved,
+                    takes=tuple(exercise.takes),
+                    checked_file=submission.checked_file(exercise),
+                    has_other_tests=self._has_other_tests(exercise, cells),
+                    in_test_cell=self._in_test_cell(exercise, cells) if answer.missing else "",
+                )
             )
-            for exercise in checked(self.lesson)
-        ]
         has_exercise_cell = any(submission.copies(cell.id) for cell in self.answers.values())
         if has_exercise_cell or any(one.parts or one.checked_file for one in answers):
             return answers
@@ -244,6 +249,18 @@ class Pristine:
         given = self.checks[exercise.id]
         found = [cell for cell in cells if cell.name == given.id or call_in(cell.source) == exercise.call]
         return bool(found) and _tests_in(given) not in map(_tests_in, found)
+
+    def _in_test_cell(self, exercise: Exercise, cells: Sequence[Cell]) -> str:
+        """Return the code of a test cell to which the learner has added a name that a question asks for, or ""."""
+        if not isinstance(exercise, Question):
+            return ""
+        for given in self.checks.values():
+            wanted = set(exercise.takes) - statements.bound(_without_magic(given))
+            for cell in cells:
+                is_copy = cell.name == given.id or call_in(cell.source) == call_in(given.source)
+                if is_copy and wanted & statements.bound(_without_magic(cell)):
+                    return _without_magic(cell)
+        return ""
 
     def is_starter(self, source: str) -> bool:
         """Return whether a Python file has only the unchanged code of the lesson's exercise cells."""
@@ -303,7 +320,11 @@ class Pristine:
 
 def _tests_in(cell: Cell) -> str:
     """Return the code of a question's test cell, regardless of its comments and its layout."""
-    return statements.form(MAGIC.sub("", cell.source, count=1))
+    return statements.form(_without_magic(cell))
+
+
+def _without_magic(cell: Cell) -> str:
+    return MAGIC.sub("", cell.source, count=1)
 
 
 def _unanswered(exercise: Exercise, name: str, copies: Sequence[Cell], submission: Submission) -> Assembled:

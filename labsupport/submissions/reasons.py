@@ -69,6 +69,7 @@ PHRASES = {
     "in_changes": Phrase(" in changes.csv", ""),
     "in_column_due": Phrase(" in a column due of changes.csv", ""),
     "mark_column": Phrase("the column mark", "its own field"),
+    "confirm": Phrase("confirm the mark with 0 points in changes.csv", "confirm the mark"),
     "with_remove": Phrase(" with --remove", ""),
 }
 
@@ -121,7 +122,17 @@ class Kind(enum.Enum):
         'to decide all such marks, set seed_failures = "pass" or "fail" in term.toml'
     )
 
+    BLANK = "the written answer to {exercise} is blank; unless it is in a comment or a docstring, give it the mark 0"
+    IN_TEST_CELL = (
+        "{exercise} is not started, but an edited test cell defines its answer; the grader runs your tests in place of "
+        "that cell, so read it and give a mark"
+    )
+
     # The late penalty is not known.
+    LATE_OUTSIDE_LMS = (
+        "the work for {name} is late and did not come through your LMS, which therefore deducts nothing; set a final "
+        "mark with the penalty, or set the status to late there and {confirm}"
+    )
     NEEDS_TIME = "{ask_time}"
     UNREAD_EXTENSION = "{why}; state the learner's deadline for {name}{in_column_due}"
     UNDATED = (

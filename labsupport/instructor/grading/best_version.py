@@ -38,13 +38,19 @@ class _Contender(NamedTuple):
     mark: Mark
 
 
-def choose(candidates: Sequence[Candidate], unreadable: Sequence[Refused], replaced: Collection[str]) -> Candidate:
+def choose(
+    candidates: Sequence[Candidate],
+    unreadable: Sequence[Refused],
+    replaced: Collection[str],
+    unasked: Collection[str] = (),
+) -> Candidate:
     """Return the version that counts. Its paper also has all files, the other versions and the reasons for a review.
 
     Args:
         candidates: One learner's notebooks of one lesson. There is at least one.
         unreadable: The learner's files for that lesson that cannot be graded.
         replaced: The IDs of the wrong files after which the learner has submitted readable work.
+        unasked: See `Row.final_before_doubts`.
     """
     ranked = _without_needless_waivers(_without_undated_copies(candidates))
     if len(ranked) > 1:
@@ -59,7 +65,7 @@ def choose(candidates: Sequence[Candidate], unreadable: Sequence[Refused], repla
         contenders += [_Contender(version, mark) for mark in resubmissions.contenders(best.paper, version.paper)]
     files = [candidate.notebook.hand_in for candidate in ranked] + [file.hand_in for file in unreadable]
     review = [*best.paper.review, *(file.doubt for file in files)]
-    if _can_be_beaten(best.paper):
+    if _can_be_beaten(best.paper, was_final=all(file.work in unasked for file in files)):
         review += _about_unreadable_files(best.paper, unreadable, replaced)
         review += _about_undecided_code(best.paper, contenders)
         # The grader reads only `MAX_VERSIONS` notebooks of a lesson, and the best one may be among the rest.
@@ -146,11 +152,13 @@ def _rank(candidate: Candidate) -> tuple[object, ...]:
 # ------------------------------------------------------------------------------------------------ the doubts
 
 
-def _can_be_beaten(best: Paper) -> bool:
-    """Return whether another file could earn more, because the best one has not passed everything or has a penalty."""
-    has_passed_all = all(mark.verdict or mark.is_excused for mark in best.marks)  # A verdict is true for a pass.
+def _can_be_beaten(best: Paper, was_final: bool) -> bool:
+    """Return whether another file could earn more, because the best one lacks some points or has a penalty."""
+    lacking = [mark for mark in best.marks if mark.awarded < mark.exercise.points and not mark.is_excused]
+    if was_final:  # An earlier release did not ask if the instructor had lowered a pass, and its mark stays final.
+        lacking = [mark for mark in lacking if not mark.verdict]
     has_penalty = bool(best.late and best.late_percent)
-    return not has_passed_all or has_penalty
+    return bool(lacking) or has_penalty
 
 
 def _about_unreadable_files(best: Paper, unreadable: Sequence[Refused], replaced: Collection[str]) -> list[str]:

@@ -256,10 +256,21 @@ class Decisions:
         return _sum([found[key] for key in sorted(keys, key=precedence)])
 
     def marks(self, owner: Owner, exercise: str, work: Work) -> Iterator[tuple[Key, float, set[str]]]:
-        """Yield each of a learner's marks for an exercise, with its line and the versions that have its answer."""
-        for key in self._keys(owner, (*self.versioned.get(exercise, ()), exercise), work):
-            if (mark := self._lines[key].mark) is not None and key not in self._without_version:
-                yield key, mark, self._answer_of(key, work)
+        """Yield each of a learner's marks for an exercise, with its line and the versions that have its answer.
+
+        A group's mark is left out if the learner has a mark of their own for that answer.
+        """
+        keys = self._keys(owner, (*self.versioned.get(exercise, ()), exercise), work)
+        own_answers = []
+        for key in sorted(keys, key=self._is_for_group):
+            if (mark := self._lines[key].mark) is None or key in self._without_version:
+                continue
+            answer = self._answer_of(key, work)
+            if not self._is_for_group(key):
+                own_answers.append(answer)
+            elif any(answer & own for own in own_answers):
+                continue
+            yield key, mark, answer
 
     def _on_assignment(self, key: Key, work: Work) -> Adjustment:
         """Return a line whose points and final mark always apply, but settle only the work that was seen."""
@@ -438,14 +449,16 @@ def _sum(found: Sequence[Adjustment]) -> Adjustment:
     """Combine the lines that apply. Points add up, and of the other values the first one counts."""
     if not found:
         return NO_CHANGE
+    comments = tuple(one.comment for one in found if one.comment)
     comment = ""
-    for text in filter(None, (one.comment for one in found)):
+    for text in comments:
         separator = "" if not comment else " " if comment.endswith((".", "!", "?")) else "; "
         comment += separator + text
     return Adjustment(
         points=sum(one.points for one in found),
         late=next((one.late for one in found if one.late is not None), None),
         comment=comment,
+        comments=comments,
         confirmed=any(one.confirmed for one in found),
         excused=any(one.excused for one in found),
         due=next((one.due for one in found if one.due is not None), None),

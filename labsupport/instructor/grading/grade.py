@@ -22,7 +22,7 @@ from typing import NamedTuple
 from labsupport import environment, services
 from labsupport.checks.exercise import Lesson
 from labsupport.errors import LearnerError, disk_errors_explained
-from labsupport.instructor.grading import collect, migration, outputs, review_advice
+from labsupport.instructor.grading import collect, early_stops, migration, outputs, review_advice
 from labsupport.instructor.grading.execution.orders import Runner, Settings
 from labsupport.instructor.grading.execution.pool import Pool
 from labsupport.instructor.grading.fingerprint import fingerprint
@@ -36,7 +36,8 @@ from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.instructor.grading.remote import addresses
 from labsupport.instructor.grading.reports import differences, exports, pages, register, summary, tables
 from labsupport.instructor.grading.reports.stamps import Stamps
-from labsupport.instructor.grading.results import Paper, Results
+from labsupport.instructor.grading.reports.upload import some
+from labsupport.instructor.grading.results import NOT_LISTED, Paper, Results
 from labsupport.instructor.grading.sandbox import confinement, sandbox, users
 from labsupport.instructor.grading.term.downloads import Downloads
 from labsupport.instructor.grading.term.record import Term
@@ -292,11 +293,19 @@ def _show(found: Results, out: Path) -> None:
     """Print the marks, how they have changed, the warnings, and last what the instructor should do next."""
     if found.plan:
         print(Table("Create these assignments in your LMS:", summary.PLAN_HEADER, found.plan))
+        if found.needs_weights:
+            print(summary.WEIGHTS_IN_CANVAS)
     if found.learners:
         print(_table_of_marks(found))
+        if found.has_totals and found.lms_deducts:
+            print(f"Each total is {found.before_penalties}.")
     if found.learners or found.changes:
         _show_changes(found, out)
     _show_warnings(found)
+    if flags := early_stops.flagged(found):
+        names = printable(some(list(map(str, flags))))
+        print(f"Flagged answers, which look complete but stop at an early stage: {names}.")
+        print("A small mistake may have cost most of their points, so read them in the review before you import.")
     if found.learners or found.needs_review:
         print(f"Graded with seed {found.seed}. The results are in {out}, with an overview in index.html.")
     _show_next_step(found, out)
@@ -318,7 +327,8 @@ def _table_of_marks(found: Results) -> Table:
             points = "undecided"
         row = [learner.name, *cells, points]
         if found.has_totals:
-            row.append("" if learner.percent is None else f"{learner.percent:g}%")
+            note = f" ({NOT_LISTED})" if learner.has_left else ""
+            row.append("" if learner.percent is None else f"{learner.percent:g}%{note}")
         rows.append(row)
     return Table("", header, rows)
 

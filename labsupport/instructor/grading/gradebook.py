@@ -10,10 +10,10 @@ import collections
 import dataclasses
 import datetime
 import functools
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from labsupport.checks.exercise import Exercise
-from labsupport.instructor.grading import best_version, resubmissions, totals, versions
+from labsupport.instructor.grading import best_version, doubts, resubmissions, totals, versions
 from labsupport.instructor.grading.assembly import similarity
 from labsupport.instructor.grading.bases import Standing
 from labsupport.instructor.grading.best_version import Candidate
@@ -23,7 +23,7 @@ from labsupport.instructor.grading.intake.instructor import NO_CHANGE, Adjustmen
 from labsupport.instructor.grading.intake.lms_names import System
 from labsupport.instructor.grading.intake.mark_tables import MarkTable
 from labsupport.instructor.grading.intake.names import sort_key
-from labsupport.instructor.grading.intake.roster import NO_ROSTER, Roster
+from labsupport.instructor.grading.intake.roster import Entry, Roster
 from labsupport.instructor.grading.intake.submissions import HandIn, Owner
 from labsupport.instructor.grading.policy.rules import Assignment, Lateness, Policy
 from labsupport.instructor.grading.reports import canvas
@@ -39,6 +39,11 @@ NOTHING_SUBMITTED = "nothing was submitted"
 MAYBE_UNMATCHED = (
     "no submission was found for {name}, but some submissions are not matched with the class list; "
     "the 0 is exported after those are settled"
+)
+UNKNOWN_AUTHORS = (
+    "Some anonymous or group submissions for {name} do not name all their authors, so listed learners without a "
+    "submission get no mark instead of 0. To name a group's members, grade the download again with a list of the "
+    "groups in --class, such as Canvas's group roster."
 )
 LET_CANVAS_DEDUCT = "; to leave late penalties to Canvas, set lms_deducts = true in term.toml"
 NOT_IN_TABLE = "{table} has no mark for this learner; enter the mark, 0 or EX there"
@@ -77,6 +82,9 @@ class Folder:
         extensions, unread_extension: The deadlines that the LMS states, and why one of them cannot be read.
         replaced: The IDs of the wrong files after which the learner has submitted readable work.
         labels: The `Work.labels` of each lesson.
+        has_group: Whether term.toml or a class list states with whom the learner shares the work.
+        exported: The mark in the previous results, if it has been exported.
+        unasked: See `Row.final_before_doubts`.
     """
 
     submissions: list[Notebook | Refused] = dataclasses.field(default_factory=list)
@@ -92,6 +100,9 @@ class Folder:
     labels: Mapping[str, Sequence[str]] = dataclasses.field(default_factory=dict)
     earned: Mapping[str, Mapping[str, float]] = dataclasses.field(default_factory=dict)
     standing: Standing | None = None
+    has_group: bool = False
+    exported: float | None = None
+    unasked: frozenset[str] = frozenset()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -132,7 +143,7 @@ class Gradebook:
 
     Args:
         changes: The instructor's decisions.
-        roster: The class list. A Canvas export also says which learners are excused.
+        rosters: The class lists, the most recently given first. Canvas's gradebook says which learners are excused.
         tables: The marks of the assignments that take them from a table, by assignment.
     """
 
@@ -140,7 +151,7 @@ class Gradebook:
     policy: Policy
     changes: Decisions
     now: datetime.datetime
-    roster: Roster = NO_ROSTER
+    rosters: Sequence[Roster] = ()
     tables: Mapping[str, MarkTable] = dataclasses.field(default_factory=dict)
     _warnings: list[str] = dataclasses.field(default_factory=list)
     _counted: dict[tuple[str, str], tuple[Assignment, Notebook]] = dataclasses.field(default_factory=dict)
@@ -248,7 +259,7 @@ class Gradebook:
         """Return the marks from an assignment's table. A line in changes.csv takes precedence."""
         table = self.tables[assignment.name]
         expected = set(filed.expected)
-        column = canvas.column_of(assignment, self.roster)
+        is_excused_in_lms = self._excuses(assignment)
         papers = {}
         for owner in sorted(filed.owners):
             row = table.of(owner)
@@ -261,15 +272,28 @@ class Gradebook:
                 mark=row.mark,
                 excused=change.excused or (row.excused and change.final is None),
                 comment="; ".join(filter(None, [row.comment, change.comment])),
+                comments=tuple(filter(None, [row.comment, *change.comments])),
                 lines=(*change.lines, *row.lines),
             )
-            is_excused = change.excused or any(map(column.is_excused, owner.listed))
+            is_excused = change.excused or any(map(is_excused_in_lms, owner.listed))
             missing = () if row or own.award or own.confirmed else (NOT_IN_TABLE.format(table=assignment.rules.marks),)
             paper = Paper(assignment, (), change=change, excused=is_excused, reopened=missing)
             papers[owner] = (
                 self._with_questions(paper, owner, folders.get(owner, Folder())) if paper.has_work else paper
             )
         return papers if any(paper.has_work for paper in papers.values()) else {}
+
+    def _excuses(self, assignment: Assignment) -> Callable[[Entry], bool]:
+        """Return whether a learner has EX in the latest gradebook that has a cell for their mark."""
+        columns = [(roster, canvas.column_of(assignment, roster)) for roster in self.rosters if roster.is_canvas]
+
+        def is_excused(entry: Entry) -> bool:
+            for roster, column in columns:
+                if column.position is not None and (own := roster.counterpart(entry)):
+                    return column.is_excused(own)
+            return False
+
+        return is_excused
 
     def _class_papers(
         self, assignment: Assignment, folders: Mapping[Owner, Folder], expected: Collection[Owner]
@@ -281,22 +305,27 @@ class Gradebook:
         kept = [owner for owner, own in folders.items() if own.is_kept]
         absent = [owner for owner in (*expected, *kept) if owner not in papers]
         if self._gives_zeros(assignment, papers, absent):
+            may_be_authors = bool(absent) and _has_unknown_authors(assignment, papers, folders)
+            if may_be_authors:
+                self._warnings.append(UNKNOWN_AUTHORS.format(name=named(assignment.name)))
             is_unsettled = any(
                 file.is_unmatched for one in papers.values() if not one.change.settles for file in one.files
             )
             unsettled = [MAYBE_UNMATCHED.format(name=named(assignment.name))] if is_unsettled else []
             for owner in absent:
                 folder = folders.get(owner, Folder())
-                doubts = folder.doubts or ([] if folder.was_final else unsettled)
-                papers[owner] = self._whole(assignment, owner, dataclasses.replace(folder, doubts=doubts))
+                reasons = folder.doubts or ([] if folder.was_final else unsettled)
+                paper = self._whole(assignment, owner, dataclasses.replace(folder, doubts=reasons))
+                if not may_be_authors or folder.exported is not None or _has_own_decision(paper):
+                    papers[owner] = paper
         if undated := [owner.name for owner, paper in papers.items() if _is_undated(paper)]:
             self._warnings.append(Reason(Kind.UNDATED, name=assignment.name, learners=some(undated)))
         systems = {file.system for paper in papers.values() for file in paper.files}
         if assignment.rules.has_penalty and not assignment.rules.due and systems - {None, System.CANVAS}:
             self._warnings.append(Reason(Kind.NO_DUE_DATE, name=assignment.name))
-        column = canvas.column_of(assignment, self.roster)
+        is_excused_in_lms = self._excuses(assignment)
         for owner, paper in papers.items():
-            if owner.listed and all(map(column.is_excused, owner.listed)):
+            if owner.listed and all(map(is_excused_in_lms, owner.listed)):
                 papers[owner] = dataclasses.replace(paper, excused=True)
         return {owner: paper for owner, paper in papers.items() if not self._is_premature(paper)}
 
@@ -310,12 +339,6 @@ class Gradebook:
                     f"Lesson {lesson} does not seem to be assigned: {len(papers)} of the learners submitted it, and "
                     f"term.toml does not list it. The others get no mark for it. To give them 0, add --lesson {lesson}."
                 )
-            return False
-        if absent and not assignment.rules.groups and any(map(_hides_learners, files)):
-            self._warnings.append(
-                f"Some anonymous or group submissions for {named(lesson)} do not name all their authors, so listed "
-                "learners without a submission get no mark instead of 0."
-            )
             return False
         return True
 
@@ -372,6 +395,10 @@ class Gradebook:
             excused=paper.change.excused or not paper.of or (was_excused and not paper.change),
             is_stray=not assignment.is_assigned or bool(files and not folder.in_place),
         )
+        is_exported = folder.exported == paper.exported_points and folder.counted == set(paper.counted)
+        if not is_exported:
+            notebooks = [one for one in submissions if isinstance(one, Notebook) and not isinstance(one, Carried)]
+            paper = doubts.added(paper, [one for one in notebooks if one.hand_in.work not in folder.unasked])
         return self._with_questions(paper, owner, folder)
 
     def _with_questions(self, paper: Paper, owner: Owner, folder: Folder) -> Paper:
@@ -391,7 +418,7 @@ class Gradebook:
         if notebooks:
             papers = self._papers(assignment, notebooks, folder, work)
             candidates = [Candidate(*pair) for pair in zip(notebooks, papers, strict=True)]
-            paper = self._best(candidates, unreadable, folder.replaced)
+            paper = self._best(candidates, unreadable, folder)
         else:
             # The instructor can still give points, so every exercise gets a mark.
             files = tuple(one.hand_in for one in unreadable)
@@ -402,16 +429,16 @@ class Gradebook:
             # A mark is for the latest of these files, so that it does not settle one which arrives after it.
             hand_in = records.replace(files[0], work=files[-1].work) if files else HandIn(owner)
             empty = Notebook(hand_in, "", "", lesson, [], answers)
-            doubts = tuple(file.doubt for file in files if file.doubt)
+            review = tuple(file.doubt for file in files if file.doubt)
             [paper] = self._papers(assignment, [empty], folder, work)
-            paper = dataclasses.replace(paper, files=files, review=doubts)
+            paper = dataclasses.replace(paper, files=files, review=review)
         if folder.doubts and not any(one.begun for one in notebooks):
             return dataclasses.replace(paper, review=(*paper.review, *dict.fromkeys(folder.doubts)))
         return paper
 
-    def _best(self, candidates: Sequence[Candidate], unreadable: Sequence[Refused], replaced: Collection[str]) -> Paper:
+    def _best(self, candidates: Sequence[Candidate], unreadable: Sequence[Refused], folder: Folder) -> Paper:
         """Return the result of the version that counts. Note its warnings, and note it for the similarity search."""
-        best = best_version.choose(candidates, unreadable, replaced)
+        best = best_version.choose(candidates, unreadable, folder.replaced, folder.unasked)
         notebook, paper = best
         self._counted.setdefault((paper.lesson.name, notebook.hand_in.id), (paper.lesson, notebook))
         self._warnings += best_version.warnings(best)
@@ -434,6 +461,8 @@ class Gradebook:
             mark = Mark(exercise, verdict, answer.problems, answer.code, part.rules.partial, NO_CHANGE, review)
             if answer.has_other_tests:
                 mark = dataclasses.replace(mark, has_other_tests=True)
+            if answer.in_test_cell:
+                mark = dataclasses.replace(mark, code=answer.in_test_cell)
             if part.rules.show_hidden_tests and verdict.cause is Cause.HIDDEN_TEST:
                 judgment = self.verdicts.stored(one, exercise.id)
                 mark = dataclasses.replace(mark, hidden_failure=judgment.hidden_failure if judgment else None)
@@ -473,6 +502,8 @@ class Gradebook:
             given = answers[exercise.id]
             own_work = work._replace(versions=given)
             own = self.changes.of_answer(one.owner, exercise.id, own_work)
+            if answer.in_test_cell and not mark.review and work.version not in folder.unasked:
+                mark = dataclasses.replace(mark, review=Reason(Kind.IN_TEST_CELL, exercise=exercise.id))
             if len(given) > 1:
                 mark = dataclasses.replace(mark, answer=given[work.version].answer)
             if is_one_of_several and change.excused:
@@ -632,6 +663,23 @@ def _other_tests(papers: Mapping[Owner, Paper]) -> list[str]:
         f"earlier edition or edited the cell, and may have seen a pass: {'; '.join(sorted(own, key=sort_key))}."
         for question, own in names.items()
     ]
+
+
+def _has_own_decision(paper: Paper) -> bool:
+    """Return whether the instructor has excused a mark or decided on its points, and not just for all assignments."""
+    keys = [key for change in paper.changes for key in (*change.awards, *change.subject_of)]
+    return paper.change.excused or any(scope for _, scope in keys)
+
+
+def _has_unknown_authors(
+    assignment: Assignment, papers: Mapping[Owner, Paper], folders: Mapping[Owner, Folder]
+) -> bool:
+    """Return whether a learner without a submission may be one of the authors of another learner's file."""
+    files = [file for owner, paper in papers.items() if not folders[owner].has_group for file in paper.files]
+    lacks_list = assignment.rules.groups is True and not any(folder.has_group for folder in folders.values())
+    # Only Moodle gives each member a copy of the group's work.
+    has_sole_author = any(not (file.is_shared or file.is_assigned or file.system is System.MOODLE) for file in files)
+    return (lacks_list and has_sole_author) or any(map(_hides_learners, files))
 
 
 def _hides_learners(file: HandIn) -> bool:

@@ -29,6 +29,7 @@ from labsupport.submissions.written import WrittenAnswer
 # Report files are named after learners. Such a name is cut to this many bytes, not counting the extension.
 MAX_FILE_NAME_BYTES = 230
 NO_MARK = "no mark"
+NOT_LISTED = "not on the latest class list"
 
 
 class Proposal(NamedTuple):
@@ -450,6 +451,11 @@ class Learner:
         return any(entry.is_anonymous for entry in self.listed)
 
     @property
+    def has_left(self) -> bool:
+        """Whether only an earlier class list has the learner, who may also be in another section."""
+        return bool(self.listed) and all(entry.has_left for entry in self.listed)
+
+    @property
     def lacks_only_written(self) -> bool:
         """Whether unmarked written answers are the only reason why `points` is not final."""
         return self.open == [BY_HAND]
@@ -573,6 +579,7 @@ class Results:
         changes: The marks that have changed since the last complete run.
         known_warnings: The warnings that the last complete run has already shown.
         plan: The rows of `summary.plan`, if this run validates a new or changed term.toml.
+        needs_weights: Whether the LMS has to compute the totals of that plan, because it deducts for lateness.
     """
 
     learners: tuple[Learner, ...]
@@ -591,6 +598,17 @@ class Results:
     changes: tuple[Change, ...] = ()
     known_warnings: tuple[str, ...] = ()
     plan: tuple[tuple[str, ...], ...] = ()
+    needs_weights: bool = False
+
+    @property
+    def lms_deducts(self) -> bool:
+        """Whether the totals lack late penalties that only the LMS knows."""
+        return any(one.rules.lms_deducts for one in self.lessons)
+
+    @property
+    def before_penalties(self) -> str:
+        """The label of such totals."""
+        return f"before {self.system or 'the LMS'}'s late penalties"
 
     @property
     def has_totals(self) -> bool:

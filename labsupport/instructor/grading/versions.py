@@ -40,7 +40,7 @@ def _contents(notebook: Notebook, answer: Assembled, mark: Mark) -> Hashable:
     is_only_in_file = not (answer.code or mark.written) and mark.verdict.outcome is not Outcome.NOT_STARTED
     if is_only_in_file or answer.code.endswith(written.CUT):
         return notebook.hand_in.work
-    attempts = (answer.code, *(one.code for one in answer.alternatives))
+    attempts = (answer.code, answer.in_test_cell, *(one.code for one in answer.alternatives))
     cells = mark.written.digest if mark.written else ""
     return attempts, tuple(sorted(answer.files.items())), cells, mark.verdict.outcome, mark.earned, bool(mark.review)
 

@@ -253,7 +253,9 @@ def _look_up_in_term(
         # A late file may come from another section, or carry a former name.
         found = _look_up(owner, lms, everybody)
         return found if found.learner and found.match is not Match.PARTIAL else current
-    old, found = certain[0]
+    # A gradebook has no column for groups, so it does not dissolve one that an earlier list has named.
+    with_groups = [(old, result) for old, result in results[:-1] if old.groups]
+    old, found = with_groups[0] if with_groups and with_groups[0][1].is_group else certain[0]
     if found.learner or (current.learner and not old.worksheet):
         old, found = min(individual, key=lambda pair: pair[1].distance)
     if found.learner and current.learner and found.learner.name == current.learner.name:

@@ -35,7 +35,7 @@ WORKBOOK = "changes.xlsx"
 Key = tuple[str, str]  # A line's learner as written, and its scope.
 # The lines in the manual have these columns. The comment comes last, so that it can have unquoted commas.
 HEADER = "learner,lesson,version,mark,points,late,belongs_to,comment\n"
-DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept")
+DECISION_COLUMNS = ("points", "late", "comment", "belongs_to", "due", "submitted", "mark", "accept", "excuse")
 KNOWN_COLUMNS = ("learner", "lesson", "version", *DECISION_COLUMNS)
 COLUMNS = {letters(name): name for name in KNOWN_COLUMNS}
 COLUMNS |= {
@@ -90,6 +90,7 @@ class Adjustment:
 
     Attributes:
         settles: Whether it was decided for the present work, and so answers the doubts about that work.
+        comments: The comments that `comment` joins.
         extensions: The `due` of each line that applies.
         lines: Each of the learner's decisions for this scope as a string, by which a change is noticed.
         subject_of: The keys of the lines that are about this very answer, or that state this version's lateness.
@@ -107,6 +108,7 @@ class Adjustment:
     final: float | None = None
     accepted: float | None = None
     settles: bool = dataclasses.field(default=False, compare=False)
+    comments: tuple[str, ...] = dataclasses.field(default=(), compare=False)
     extensions: tuple[datetime.datetime | datetime.timedelta, ...] = dataclasses.field(default=(), compare=False)
     lines: tuple[str, ...] = dataclasses.field(default=(), compare=False)
     subject_of: tuple[Key, ...] = dataclasses.field(default=(), compare=False)
@@ -240,6 +242,11 @@ def lines_of(path: Path, table: Table, policy: Policy) -> Iterator[tuple[Row, tu
         yield row, (learner, scope), cells
 
 
+def is_excused(cells: Mapping[str, str]) -> bool:
+    """Return whether a line has EX. The column excuse holds it if the column points has another decision."""
+    return any(cells.get(column, "").lower() in EXCUSED for column in ("points", "excuse"))
+
+
 def authors_in(cells: Mapping[str, str]) -> list[str]:
     """Return the names in a line's column belongs_to."""
     return [name.strip() for name in cells.get("belongs_to", "").split(";") if name.strip()]
@@ -260,7 +267,7 @@ def _validate_version(where: str, cells: Mapping[str, str], scope: str, change: 
             do = "write the mark in the column mark, or empty the cell version"
             raise LearnerError(f"{where}: a version applies only to a mark or a comment.", do=do)
         return
-    if any(cells[column] for column in ("points", "mark", "due", "accept", "belongs_to")):
+    if any(cells[column] for column in ("points", "mark", "due", "accept", "belongs_to", "excuse")):
         do = "name an exercise such as 12.1, or empty the cell version"
         raise LearnerError(f"{where}: a version applies to one exercise, or to the lateness of one lesson.", do=do)
     with_several = [one.name for one in policy.assignments if len(one.parts) > 1 and one.name not in one.parts]
@@ -346,8 +353,12 @@ def _scope(where: str, text: str, assignments: Collection[str]) -> str:
 
 
 def _adjustment(where: str, cells: Mapping[str, str], scope: str, policy: Policy) -> Adjustment:
-    excused = cells["points"].lower() in EXCUSED
-    points = 0.0 if excused else spreadsheets.number(cells["points"].lstrip("'") or "0")
+    if cells["excuse"] and cells["excuse"].lower() not in EXCUSED:
+        do = "write EX, or leave the cell empty; if the column holds your own notes, rename it to #excuse"
+        raise LearnerError(f"{where}: excuse is {cells['excuse']!r}.", do=do)
+    excused = is_excused(cells)
+    added = "" if cells["points"].lower() in EXCUSED else cells["points"]
+    points = spreadsheets.number(added.lstrip("'") or "0")
     if points is None:
         raise LearnerError(f"{where}: {cells['points']!r} is not a number.", do="write a number such as -1 or 0.5")
     late = cells["late"].lower()
@@ -361,7 +372,7 @@ def _adjustment(where: str, cells: Mapping[str, str], scope: str, policy: Policy
     submitted = _moment(where, cells["submitted"], policy)
     if not scope and (submitted or isinstance(due, datetime.datetime)):
         raise LearnerError(f"{where}: a date applies to one assignment.", do="name it in the column lesson")
-    confirmed = bool(cells["points"]) and not points and not late and not excused
+    confirmed = bool(added) and not points and not late
     accepted = spreadsheets.number(cells["accept"])
     if cells["accept"] and (accepted is None or not scope or is_exercise(scope)):
         raise LearnerError(f"{where}: accept is not understood.", do="name an assignment, and write the mark to export")

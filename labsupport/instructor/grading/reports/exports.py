@@ -9,9 +9,8 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
-from labsupport.instructor.grading.intake.instructor import NO_CHANGE
 from labsupport.instructor.grading.intake.lms_names import System
-from labsupport.instructor.grading.reports import canvas, feedback, moodle, tables
+from labsupport.instructor.grading.reports import canvas, feedback, group_feedback, moodle, tables
 from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
 from labsupport.instructor.grading.results import Export, Learner, Paper, Results
@@ -90,7 +89,7 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
 def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[str, str]]) -> Results:
     """Return one lesson's results with one entry for each feedback file.
 
-    The LMS shows a group's file to all its members, so it leaves out the instructor's changes unless all have the same.
+    The LMS shows a group's file to all its members, so it has only the instructor's changes that they share.
     """
     recipients: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
     for learner, paper in results.papers(lesson):
@@ -100,13 +99,7 @@ def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[s
     for members in recipients.values():
         exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
         if exported:
-            is_common = all(paper.changes == exported[0].changes for _, paper in members)
+            page = group_feedback.shared(exported, [paper for _, paper in members])
             name = "; ".join(learner.name for learner, _ in members)
-            learners.append(Learner(name, "", (exported[0] if is_common else _without_changes(exported[0]),)))
+            learners.append(Learner(name, "", (page,)))
     return dataclasses.replace(results, learners=tuple(learners))
-
-
-def _without_changes(paper: Paper) -> Paper:
-    marks = tuple(dataclasses.replace(mark, change=NO_CHANGE) for mark in paper.marks)
-    parts = tuple(map(_without_changes, paper.parts))
-    return dataclasses.replace(paper, marks=marks, parts=parts, change=NO_CHANGE, is_settled=True)

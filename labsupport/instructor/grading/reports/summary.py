@@ -17,6 +17,10 @@ from labsupport.node.verdict import Outcome
 MAX_BINS = 16  # The labels of more bars would run together.
 STEPS = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000)
 PLAN_HEADER = ("name", "title", "work", "points", "due", "weight")
+WEIGHTS_IN_CANVAS = (
+    "With lms_deducts, your LMS computes the term total. In Canvas, put each assignment into an assignment group of "
+    "its own, and give that group the weight above. Otherwise Canvas weighs the assignments by their points."
+)
 
 
 class Distribution(NamedTuple):

@@ -15,11 +15,12 @@ from typing import Any
 from labsupport.files import write_atomically
 from labsupport.instructor.grading.intake import table_text
 from labsupport.instructor.grading.reports.stamps import Stamps
-from labsupport.instructor.grading.results import Learner, Paper, Results, file_names
+from labsupport.instructor.grading.results import NOT_LISTED, Learner, Paper, Results, file_names
 from labsupport.submissions import advice
 
 JSON_FILE = "grades.json"
 TERM_COLUMNS = ("term percent", "dropped")
+NOTE_COLUMN = "note on term percent"
 GRADESCOPE_FOLDER = "gradescope"
 # This matches each position at which a spreadsheet could start a formula. That includes the position after a semicolon:
 # in locales with a decimal comma, spreadsheets start a new cell there, even inside quotation marks.
@@ -108,7 +109,8 @@ def grades_table(results: Results) -> list[list[Any]]:
             *TERM_COLUMNS,
         ]
     ]
-    for learner in [one for one in results.learners if not one.is_anonymous] or results.learners:
+    learners = [one for one in results.learners if not one.is_anonymous] or results.learners
+    for learner in learners:
         points = {
             mark.exercise.id: "EX" if mark.is_excused else mark.points
             for paper in learner.papers
@@ -131,7 +133,19 @@ def grades_table(results: Results) -> list[list[Any]]:
                 "" if learner.percent is None else " ".join(learner.total.dropped),
             ]
         )
+    notes = [_note_on_total(results, learner) for learner in learners]
+    if results.has_totals and any(notes):
+        rows = [[*row, note] for row, note in zip(rows, [NOTE_COLUMN, *notes], strict=True)]
     return rows
+
+
+def _note_on_total(results: Results, learner: Learner) -> str:
+    if learner.percent is None:
+        return ""
+    notes = [results.before_penalties] if results.lms_deducts else []
+    if learner.has_left:
+        notes.append(NOT_LISTED)
+    return "; ".join(notes)
 
 
 def _lesson_cell(paper: Paper | None) -> float | str:

@@ -3,17 +3,17 @@
 Each form states what its page showed. If the work or a decision has changed since, the form is refused as a whole, so
 no tab overwrites a decision or marks an answer that it has not shown.
 
-A save changes only the values that the instructor has typed or chosen, for the learners that the form names. Its `Undo`
+A save changes only the values that the instructor has typed or chosen, for the learners that its page names. Its `Undo`
 brings back exactly those values, and nothing that another save has changed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from labsupport.errors import LearnerError
-from labsupport.instructor.grading import bases
+from labsupport.instructor.grading import bases, doubts
 from labsupport.instructor.grading.decisions import Edit
 from labsupport.instructor.grading.intake import instructor, spreadsheets
 from labsupport.instructor.grading.intake.changes_table import Cells, Key
@@ -21,7 +21,7 @@ from labsupport.instructor.grading.intake.names import Match
 from labsupport.instructor.grading.intake.submissions import index_of
 from labsupport.instructor.grading.review import groups, items
 from labsupport.instructor.grading.review.desk import Desk
-from labsupport.instructor.grading.review.items import Answer, Item, Upload
+from labsupport.instructor.grading.review.items import Answer, Item
 from labsupport.instructor.grading.term import reviewed
 from labsupport.instructor.grading.term.submitted import short_hash
 from labsupport.submissions import records
@@ -134,7 +134,7 @@ class Edits:
         cells = {} if comment in (None, shown.get("comment", "")) else {"comment": comment or ""}
         if text is not None and text != item.typed_mark(answer):
             for key in item.excuses(exercise):
-                self.put(item, key, {"points": ""})
+                self.put(item, key, {"excuse" if "excuse" in self._line(key) else "points": ""})
             if text.lower() in instructor.EXCUSED:
                 self.put(item, item.key(exercise), {"mark": "", "points": "EX"})
             elif text:  # The mark takes the place of any points that were added to the exercise.
@@ -149,14 +149,18 @@ class Edits:
             cells = {"mark": "", "comment": "", **cells}  # What the line has so far was meant for other work.
         self.add(Edit(key, cells, answer.work, item.paper.work if item.paper else ()))
 
-    def time(self, item: Item, upload: Upload, column: str, text: str) -> None:
-        """Set the time or the lateness of the versions in one upload."""
-        if text == item.timing(upload, column):
-            return
-        for key in upload.lines if not text else ():
+    def times(self, item: Item, column: str, texts: Sequence[str]) -> None:
+        """Set the time or the lateness of each of a learner's uploads."""
+        typed = list(zip(item.uploads, texts, strict=True))
+        cleared = [key for upload, text in typed if not text and item.timing(upload, column) for key in upload.lines]
+        for key in cleared:
             self.put(item, key, {column: ""})
-        for scope, version in upload.versions if text else ():
-            self.add(Edit(item.key(scope), {column: text}, (version.version,)))
+        for upload, text in typed:
+            # A line that was written by hand can cover several uploads. The others then get lines of their own.
+            has_lost_line = any(key in cleared for key in upload.lines)
+            if text and (has_lost_line or text != item.timing(upload, column)):
+                for scope, version in upload.versions:
+                    self.add(Edit(item.key(scope), {column: text}, (version.version,)))
 
     def save(self) -> str:
         """Store the edits, and return their `Undo`. Without any edit, return an empty string."""
@@ -204,9 +208,10 @@ def save_mark(desk: Desk, form: Form) -> Saved:
     for answer in item.answers:
         if f"mark-{answer.scope}" in form:
             edits.mark(item, answer, form[f"mark-{answer.scope}"], form[f"comment-{answer.scope}"])
-    for upload in item.uploads:
-        for column in ("submitted", "late"):
-            edits.time(item, upload, column, form[f"{column}{upload.suffix}"])
+    for column in ("submitted", "late"):
+        edits.times(item, column, [form[f"{column}{upload.suffix}"] for upload in item.uploads])
+    for partner in item.partners:
+        _share_with(partner, item, form, edits)
     _decide_assignment(item, form, edits)
     authors = []
     for number, submitter in enumerate(item.submitters):
@@ -235,17 +240,40 @@ def save_mark(desk: Desk, form: Form) -> Saved:
     return Saved(message, next((one.link for one in items.queue(desk) if one.position > position), "queue"), undo)
 
 
+def _share_with(partner: Item, item: Item, form: Form, edits: Edits) -> None:
+    """Give another member of the group the form's times, and its marks for the written answers that they both lack."""
+    times = []
+    for upload in partner.uploads:
+        text = partner.timing(upload, "submitted")
+        same = [one for one in item.uploads if one.work == upload.work and item.timing(one, "submitted") == text]
+        times.append(form[f"submitted{same[0].suffix}"] if same else text)
+    edits.times(partner, "submitted", times)
+    for answer in (one for one in item.answers if one.mark.is_unmarked):
+        mark = form.get(f"mark-{answer.scope}", "")
+        if spreadsheets.number(mark) is None:  # An excuse is for one member.
+            continue
+        comment = form[f"comment-{answer.scope}"]
+        is_new_comment = comment != item.shown(answer).get("comment", "")
+        for theirs in partner.answers_to(answer.mark.exercise.id):
+            if theirs.mark.is_unmarked and set(theirs.work) & set(answer.work):
+                own = partner.shown(theirs).get("comment", "")
+                edits.mark(partner, theirs, mark, _with_comment(own, "", comment) if is_new_comment else None)
+
+
 def _decide_assignment(item: Item, form: Form, edits: Edits) -> None:
     """Add the form's decisions on the whole assignment."""
     key = item.key(item.assignment.name)
     cells = item.cells(item.assignment.name)
-    points = "EX" if form["excused"] else form["points"] or ("0" if form["confirmed"] else "")
+    points = form["points"] or ("0" if form["confirmed"] else "")
     is_only_confirmation = spreadsheets.number(cells.get("points", "")) == 0
     if is_only_confirmation and not points and not item.is_confirmed:
         points = cells["points"]  # The form has not shown the confirmation of earlier work, so it stays.
-    if form["confirmed"] and "late" in cells and not spreadsheets.number(points) and points != "EX":
+    if form["confirmed"] and "late" in cells and not spreadsheets.number(points) and not form["excused"]:
         raise LearnerError("A confirmed mark cannot also override lateness.", do="state a time or an extension instead")
-    edits.put(item, key, {"points": points, **{column: form[column] for column in ("mark", "comment", "due")}})
+    excuse = "EX" if form["excused"] else ""
+    # An excuse takes the column points only while that is free, so that it deletes no other decision.
+    awards = {"points": points, "excuse": excuse} if points else {"points": excuse, "excuse": ""}
+    edits.put(item, key, {**awards, **{column: form[column] for column in ("mark", "comment", "due")}})
     if form["confirmed"] and item.paper and not item.is_confirmed:
         edits.add(Edit(key, {}, seen=item.paper.work, confirms=True))
 
@@ -303,16 +331,40 @@ def _with_comment(own: str, prefilled: str, typed: str) -> str:
 def unmark_group(desk: Desk, form: Form) -> Saved:
     """Remove the instructor's marks from the selected answers of a group. Their comments stay."""
     _, _, answers = _ticked(desk, form)
-    marked = [answer for answer in answers if answer.decision[0]]
+    marked = [answer for answer in answers if answer.is_marked]
     if not marked:
         raise LearnerError("None of the selected answers has a mark from you.", do="select those that have one")
     queued = _queued(desk)
     edits = Edits(desk)
     for answer in marked:
         edits.mark(answer.item, answer.given, "", None)
+        if answer.mark.change.points:
+            edits.put(answer.item, answer.item.key(form["exercise"]), {"points": ""})
     undo = edits.save()
     message = f"Removed your mark for {form['exercise']} from {len(marked)} of the learners."
     return Saved(_with_effects(desk, message, queued), undo=undo)
+
+
+def blanks(desk: Desk) -> tuple[list[tuple[Item, Answer]], str]:
+    """Return the blank written answers that the queue asks about, and the stamp of the form for all of them."""
+    found = []
+    for item in items.queue(desk):
+        marks = [mark for mark in item.paper.marks if doubts.is_blank(mark)] if item.paper else []
+        for mark in (one for one in marks if item.paper and one.open in item.paper.open):
+            found += [(item, answer) for answer in item.answers_to(mark.exercise.id) if answer.counts]
+    return found, short_hash([item.stamp(answer.scope) for item, answer in found])
+
+
+def confirm_blanks(desk: Desk, form: Form) -> Saved:
+    """Give 0 for all blank written answers in the queue."""
+    found, stamp = blanks(desk)
+    if form["blanks"] != stamp or not found:
+        raise Stale
+    edits = Edits(desk)
+    for item, answer in found:
+        edits.mark(item, answer, "0", None)
+    answers = "the blank answer" if len(found) == 1 else f"{len(found)} blank answers"
+    return Saved(f"Saved the mark 0 for {answers}.", undo=edits.save())
 
 
 def undo(desk: Desk, form: Form) -> Saved:
@@ -349,11 +401,19 @@ def remove(desk: Desk, form: Form) -> Saved:
     edits = Edits(desk)
     edits.add(Edit(key, {value.column: ""}))
     undo = edits.save()
-    what = (
-        value.column if value.column == "comment" else f"{reviewed.NOUNS.get(value.column, value.column)} {value.text}"
-    )
-    message = f"Removed one decision on {value.learner}, {value.scope or 'all assignments'}: the {what}."
+    message = f"Removed one decision on {value.learner}, {value.scope or 'all assignments'}: the {_noun(value)}."
     return Saved(_with_effects(desk, message, queued), undo=undo)
+
+
+def _noun(value: Value) -> str:
+    """Return what a confirmation calls a value."""
+    if value.column == "comment":
+        return "comment"
+    if instructor.is_excused({value.column: value.text}):
+        return "excuse"
+    if value.column == "points" and spreadsheets.number(value.text) == 0:
+        return "confirmation"
+    return f"{reviewed.NOUNS.get(value.column, value.column)} {value.text}"
 
 
 def lost(desk: Desk, item: Item | None = None) -> tuple[list[reviewed.Loss], str]:
@@ -430,6 +490,7 @@ ACTIONS: dict[str, Callable[[Desk, Form], Saved]] = {
     "mark": save_mark,
     "exercise": save_group,
     "unmark": unmark_group,
+    "blanks": confirm_blanks,
     "accept": accept_loss,
     "undo": undo,
     "remove": remove,

@@ -14,12 +14,12 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from labsupport.checks.exercise import Exercise
+from labsupport.instructor.grading.early_stops import stops_early
 from labsupport.instructor.grading.intake import spreadsheets
 from labsupport.instructor.grading.policy.rules import Assignment
 from labsupport.instructor.grading.results import Mark
 from labsupport.instructor.grading.review import items
 from labsupport.instructor.grading.review.desk import Desk
-from labsupport.instructor.grading.review.early_stops import stops_early
 from labsupport.instructor.grading.review.items import Item, link
 from labsupport.lessons.catalogue import TOUR_NAME
 from labsupport.node.verdict import Cause, Outcome
@@ -60,6 +60,12 @@ class Answer(NamedTuple):
     def decision(self) -> tuple[str, str]:
         """The instructor's mark and comment."""
         return self.item.typed_mark(self.given), self.item.shown(self.given).get("comment", "")
+
+    @property
+    def is_marked(self) -> bool:
+        """Whether the instructor has given it a mark, or has added points to its exercise."""
+        points = self.item.cells(self.mark.exercise.id).get("points", "").lstrip("'")
+        return bool(self.decision[0] or spreadsheets.number(points))
 
     @property
     def questions(self) -> list[str]:
@@ -128,11 +134,13 @@ class Group:
         return 0
 
     def selection(self, position: int) -> Selection:
-        """Return what to preselect in a batch. An answer with a decision of its own keeps that decision."""
+        """Return what to preselect in a batch: the answers with a common decision, or else the pending ones."""
         answers = [one for batch in self.batches[position : position + 1] for one in batch if not one.questions]
-        decisions = {one.decision for one in answers}
-        if len(decisions) == 1 and any(min(decisions)):
-            return Selection(answers, comment=min(decisions)[1])
+        marks = {one.decision[0] for one in answers}
+        if len(marks) == 1:
+            comment = _shared_lines([one.decision[1] for one in answers])
+            if any(marks) or comment:
+                return Selection(answers, comment)
         return Selection([one for one in answers if one.is_pending])
 
     def starting_at(self, position: int) -> list[Answer]:
@@ -149,6 +157,12 @@ class Group:
         for batch in self.batches[start:]:
             names = [one.name for one in batch if one.is_pending and one.name not in without]
             yield from map(self.link, names[:1])
+
+
+def _shared_lines(comments: Sequence[str]) -> str:
+    """Return the shortest comment if all have it as whole lines, as they have a group's comment. Else return ""."""
+    shortest = min(comments, key=len)
+    return shortest if all(f"\n{shortest}\n" in f"\n{one}\n" for one in comments) else ""
 
 
 def _earned(answer: Answer) -> int:

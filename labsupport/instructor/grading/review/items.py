@@ -73,6 +73,10 @@ class Upload(NamedTuple):
     questions: tuple[str, ...]
 
     @property
+    def work(self) -> set[str]:
+        return {version.version for _, version in self.versions}
+
+    @property
     def lines(self) -> list[Key]:
         """The keys of the lines that state its time or its lateness. One that names the version is first."""
         return list(dict.fromkeys(key for _, version in self.versions for key in version.timing))
@@ -100,6 +104,17 @@ class Item:
     @property
     def link(self) -> str:
         return link("mark", learner=self.owner.name, assignment=self.assignment.name)
+
+    @functools.cached_property
+    def partners(self) -> list[Item]:
+        """The same assignment of the other learners for whom one of these files counts."""
+        ids = {file.id for file in self.files}
+        found = []
+        for name, paper in self._desk.papers[self.assignment.name].items():
+            common = [file for file in paper.submissions if file.id in ids]
+            if name != self.owner.name and common and any(file.is_shared for file in (*common, *self.files)):
+                found.append(Item(self._desk, name, self.assignment.name))
+        return found
 
     @functools.cached_property
     def answers(self) -> list[Answer]:

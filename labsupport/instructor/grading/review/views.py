@@ -11,6 +11,8 @@ import jinja2
 from markupsafe import Markup
 
 from labsupport.errors import LearnerError
+from labsupport.instructor.grading import doubts
+from labsupport.instructor.grading.early_stops import flagged, stops_early
 from labsupport.instructor.grading.intake import instructor, spreadsheets
 from labsupport.instructor.grading.intake.changes_table import Cells, Key
 from labsupport.instructor.grading.reports import differences, pages, prose
@@ -18,7 +20,6 @@ from labsupport.instructor.grading.reports.upload import some
 from labsupport.instructor.grading.results import Export, Mark, Status
 from labsupport.instructor.grading.review import export, forms, groups, items, listings
 from labsupport.instructor.grading.review.desk import Desk
-from labsupport.instructor.grading.review.early_stops import stops_early
 from labsupport.instructor.grading.review.forms import Form
 from labsupport.instructor.grading.term import exporting, reviewed
 from labsupport.node.verdict import Verdict
@@ -31,6 +32,7 @@ TEMPLATES = Path(__file__).with_name("templates")
 DESCRIPTIONS = {
     "mark": "mark {}",
     "points": "points added: {}",
+    "excuse": "excused",
     "due": "extension: {}",
     "submitted": "submitted {}",
     "late": "late: {}",
@@ -85,18 +87,8 @@ def _export(desk: Desk, query: Form) -> str:
 
 def _queue(desk: Desk, query: Form) -> str:
     marks = [mark for papers in desk.papers.values() for paper in papers.values() for mark in paper.marks]
-    return _render("queue", desk, blanks=_blanks(desk), early_stops=sum(map(stops_early, marks)))
-
-
-def _blanks(desk: Desk) -> list[items.Item]:
-    """Return the work that has a blank written answer beside code with a comment, which may hold that answer."""
-    found = []
-    for assignment, papers in desk.papers.items():
-        for learner, paper in papers.items():
-            is_blank = any(one.written and not (one.is_by_hand or one.change) for one in paper.marks)
-            if is_blank and any("#" in one.code for one in paper.marks):
-                found.append(items.Item(desk, learner, assignment))
-    return found
+    blanks, stamp = forms.blanks(desk)
+    return _render("queue", desk, blanks=blanks, blanks_stamp=stamp, early_stops=sum(map(stops_early, marks)))
 
 
 def _mark(desk: Desk, query: Form) -> str:
@@ -113,7 +105,7 @@ def _mark(desk: Desk, query: Form) -> str:
         paper=item.paper,
         cells=cells,
         above_maximum=forms.ABOVE_MAXIMUM,
-        is_excused=points.lower() in instructor.EXCUSED,
+        is_excused=instructor.is_excused(cells),
         added=points if spreadsheets.number(points.lstrip("'")) else "",
         lateness=lambda text: instructor.LATE.get(text.lower()),
         absent=some([name for name in authors if name not in papers or not papers[name].files]),
@@ -224,6 +216,8 @@ def _environment() -> jinja2.Environment:
         "verdict": _verdict,
         "plain_card": _plain_card,
         "stops_early": stops_early,
+        "flagged": flagged,
+        "is_blank": doubts.is_blank,
         "cells": listings.cells,
         "numbered": listings.numbered,
         "markdown": prose.markdown,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labsupport.errors import LearnerError
@@ -27,14 +27,18 @@ class ClassLists:
         path: The current class list, or None.
         previous: The list to use if that file no longer exists.
         history: The lists of the earlier runs, in their order of arrival.
+        recent: The earlier `self.recent`.
 
     Attributes:
         name: The name of the current list, or an empty string.
         is_repeated: Whether an earlier run has had a list with the same contents.
+        recent: The names of all lists, the most recently given first. Unlike in `history`, a repeated list moves.
         everybody: The learners on all these lists. See `People.everybody`.
     """
 
-    def __init__(self, out: Path, path: Path | None, previous: str, history: Sequence[str]) -> None:
+    def __init__(
+        self, out: Path, path: Path | None, previous: str, history: Sequence[str], recent: Sequence[str]
+    ) -> None:
         self._folder = out / record_paths.CLASS_LISTS
         self._read = {"": roster.NO_ROSTER}
         self._contents = b""
@@ -43,6 +47,7 @@ class ClassLists:
             self._add(path)
         self.is_repeated = self.name in history
         self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))
+        self.recent = tuple(filter(None, dict.fromkeys([self.name, previous, *recent, *reversed(self.history)])))
         people = People()
         for name in self.history:
             self._read[name] = people.link(name, self[name])
@@ -71,9 +76,19 @@ class ClassLists:
         return self[self.name]
 
     def groups(self, download: Download) -> set[frozenset[str]]:
-        """Return the learners in each group of the last list that a download was graded with."""
-        last = download.class_lists[-1] if download.class_lists else ""
+        """Return the learners in each group that a download was last graded with."""
+        last = self.with_groups(download.class_lists[::-1])
         return {frozenset(entry.key for entry in members) for members in self[last].groups}
+
+    def with_groups(self, names: Iterable[str]) -> str:
+        """Return the first of these lists that has groups, or an empty string."""
+        return next((name for name in names if self[name].groups), "")
+
+    @property
+    def latest_groups(self) -> list[list[roster.Entry]]:
+        """The groups of the latest list that has any. Those in an earlier worksheet are only for its own assignment."""
+        names = [name for name in self.recent if name == self.name or not self[name].worksheet]
+        return self[self.with_groups(names)].groups if self.name else []
 
     def commit(self) -> None:
         """Store a copy of the current list."""

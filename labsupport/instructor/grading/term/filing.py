@@ -255,7 +255,8 @@ class Filing:
                 folders[one.hand_in.owner].submissions.append(one)
                 if self._is_in_place(one):
                     folders[one.hand_in.owner].in_place.append(one.hand_in)
-        for folder in folders.values():
+        for owner, folder in folders.items():
+            folder.has_group = bool(assignment.rules.groups) and owner in partners
             for file in folder.submissions:
                 if isinstance(file, Refused) and any(self._replaces(one, file) for one in folder.submissions):
                     folder.replaced.add(file.hand_in.id)
@@ -281,8 +282,8 @@ class Filing:
         sizes = collections.Counter(source for source, _ in submitters)
         enough = ASSIGNED_SHARE * max(sizes.values())
         downloads = [one for one in self._downloads.values() if sizes[one.id] >= enough]
-        names = [one.class_lists[-1] if one.class_lists else self._lists.name for one in downloads]
-        return next((name for name in names if self._lists[name].groups), "")
+        names = [name for one in downloads for name in one.class_lists[::-1] or [self._lists.name]]
+        return self._lists.with_groups(names)
 
     def _without_foreign_deadline(self, one: Submission) -> Submission:
         """Mark a file's time as unknown if Canvas shows only that it met the deadline of a later lesson."""
@@ -335,7 +336,7 @@ class Filing:
                         do="put each learner into one group",
                     )
         elif stated is not False:
-            listed = self._lists[class_list].groups or (self._lists.current.groups if stated else ())
+            listed = self._lists[class_list].groups or (self._lists.latest_groups if stated else ())
             groups = list(map(self._owners, listed))
         return {owner: [other for other in group if other != owner] for group in groups for owner in group}
 

@@ -75,6 +75,7 @@ class Row:
         reported: The highest mark in grades.csv since the Export page last listed the marks that fell.
         is_unchecked, is_kept: Whether an earlier format's rules computed the mark, and whether it was typed in the LMS.
             See `term.answers`.
+        unasked: See `final_before_doubts`. It is None in a row from an earlier format.
     """
 
     shown: str = NO_MARK
@@ -96,6 +97,14 @@ class Row:
     reported: float = 0.0
     is_unchecked: bool = False
     is_kept: bool = False
+    unasked: tuple[str, ...] | None = None
+
+    @property
+    def final_before_doubts(self) -> tuple[str, ...]:
+        """The work for which a release without `grading.doubts` has given a final mark."""
+        if self.unasked is not None:
+            return self.unasked
+        return () if self.shown in (UNDECIDED, "excused") else self.work
 
     @property
     def standing(self) -> Standing:
@@ -125,6 +134,7 @@ class Ledger:
         assigned: The lessons that have ever been in term.toml. One that the instructor deletes is not added again.
         names: The assignments that have ever had exports, which are deleted when they are out of date.
         class_lists: All class lists of the term, in their order of arrival.
+        recent_lists: See `ClassLists.recent`.
         people: The `Owner.key` of each listed learner's name in `rows`.
         addressees: See `Addressees`.
         totals: The different term totals that were exported, by the learner's ID or else name.
@@ -142,6 +152,7 @@ class Ledger:
     assigned: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
     class_lists: tuple[str, ...] = ()
+    recent_lists: tuple[str, ...] = ()
     people: dict[str, str] = dataclasses.field(default_factory=dict)
     addressees: dict[str, str] = dataclasses.field(default_factory=dict)
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
@@ -202,6 +213,9 @@ class Ledger:
                     folder.counted = frozenset(row.counted)
                     folder.earned = row.earned
                     folder.standing = row.standing
+                    folder.unasked = frozenset(row.final_before_doubts)
+                    is_exported = bool(row.exported) and str(row.exported[-1]) == row.shown
+                    folder.exported = row.exported[-1].points if is_exported else None
 
     def recall_versions(self, filed: Filed, downloads: Sequence[str]) -> None:
         """Label each new version, and note in each folder its labels. `downloads` has IDs in their order of arrival."""
@@ -330,6 +344,7 @@ def _next(old: Row, paper: Paper) -> Row:
         reported=max(old.reported, score.points) if paper.is_final else old.reported,
         is_unchecked=False,
         is_kept=False,
+        unasked=old.final_before_doubts,
     )
 
 

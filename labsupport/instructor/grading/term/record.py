@@ -119,7 +119,7 @@ class Term:
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         kept = previous if is_same_list else ""
-        self.lists = ClassLists(out, class_list, kept, [*history, previous])
+        self.lists = ClassLists(out, class_list, kept, [*history, previous], self.ledger.recent_lists)
         if options.roster and options.chosen is not None:  # A browser's upload has no path but that of its copy.
             self._file.set("class_list", value=f"{record_paths.CLASS_LISTS}/{self.lists.name}")
             self.policy = self._file.policy(lessons)
@@ -570,7 +570,8 @@ class Term:
     def gradebook(self, verdicts: Verdicts) -> Gradebook:
         """Return the gradebook for this term's policy and decisions."""
         now = datetime.datetime.now().astimezone()
-        return Gradebook(verdicts, self.policy, self.changes, now, self.lists.current, self._tables)
+        rosters = [self.lists[name] for name in self.lists.recent]
+        return Gradebook(verdicts, self.policy, self.changes, now, rosters, self._tables)
 
     def _marks(self, filed: Filed, verdicts: Verdicts, finds_similar: bool = False) -> Results:
         found = self.gradebook(verdicts).results(filed, finds_similar)
@@ -621,6 +622,7 @@ class Term:
         ledger.pinned |= {key: lesson for key, lesson in self._certain.items() if key in ids}
         ledger.class_list = self.lists.name
         ledger.class_lists = self.lists.history
+        ledger.recent_lists = self.lists.recent
         ledger.addressees = self.changes.addressees.found
         ledger.class_list_path = self.policy.class_list
         ledger.assigned = tuple(sorted(self.policy.lessons.union(ledger.assigned)))
@@ -640,6 +642,7 @@ class Term:
             changes_file=str(self._path(self.policy.changes) or ""),
             known_warnings=self._journal.get(WARNINGS, tuple[str, ...]) or (),
             plan=plan if is_validation else (),
+            needs_weights=len(plan) > 1 and any(one.rules.lms_deducts for one in self.policy.assignments),
         )
         return found, imports
 

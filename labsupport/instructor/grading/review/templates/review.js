@@ -176,7 +176,7 @@ document.addEventListener("keydown", event => {
 
 document.addEventListener("input", event => {
   countSelected();
-  if (event.target.matches("[form=group], #select")) clearPrefilled();
+  if (event.target.matches("[form=group], #select, #select-all")) clearPrefilled();
   if (event.target.type !== "search") return;
   const words = event.target.value.toLowerCase().split(/\s+/);
   for (const row of all("tbody tr")) row.hidden = !words.every(word => row.textContent.toLowerCase().includes(word));
@@ -191,8 +191,8 @@ function clearPrefilled() {
 document.addEventListener("click", event => {
   // After a removal, the page is drawn again, so the rest of a double click would hit another row.
   if (event.detail > 1 && event.target.matches(".row > button, td button")) event.preventDefault();
-  if (event.target.id !== "select") return;
-  for (const box of all("[data-pending]")) box.checked = true;
+  if (!event.target.matches("#select, #select-all")) return;
+  for (const box of all(event.target.id === "select" ? "[data-pending]" : "[form=group]")) box.checked = true;
   event.target.dispatchEvent(new Event("input", { bubbles: true }));
 });
 

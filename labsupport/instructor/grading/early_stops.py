@@ -9,9 +9,10 @@ from __future__ import annotations
 import functools
 import re
 from collections import Counter
+from typing import NamedTuple
 
 from labsupport.documents import starters
-from labsupport.instructor.grading.results import Mark
+from labsupport.instructor.grading.results import Mark, Results, Status
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Cause, Outcome
 
@@ -19,6 +20,30 @@ MAX_CREDIT = 0.5
 MIN_WRITTEN = 0.8  # A complete answer adds at least this share of what the reference solution adds to the starter.
 COMMENT = re.compile(r'""".*?"""|#[^\n]*', re.DOTALL)
 STUB = "NotImplementedError"
+
+
+class Flag(NamedTuple):
+    """An answer that stops early."""
+
+    learner: str
+    assignment: str
+    exercise: str
+
+    def __str__(self) -> str:
+        return f"{self.learner} ({self.exercise})"
+
+
+def flagged(results: Results) -> list[Flag]:
+    """Return the answers that stop early, the latest assignment first, unless the given gradebook has their marks."""
+    in_lms = {(row.learner, row.assignment) for row in results.differences if row.status is Status.SAME}
+    found = []
+    for assignment in reversed(results.lessons):
+        for learner, paper in results.papers(assignment):
+            if paper.is_final and paper.change.final is None and (learner.name, assignment.name) not in in_lms:
+                found += [
+                    Flag(learner.name, assignment.name, one.exercise.id) for one in paper.marks if stops_early(one)
+                ]
+    return found
 
 
 def stops_early(mark: Mark) -> bool:
