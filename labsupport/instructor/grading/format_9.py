@@ -5,7 +5,9 @@ Those formats packed every exported mark's feedback page, and recorded neither t
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from labsupport.instructor.generated import Guard
 from labsupport.instructor.grading import record_paths
@@ -13,15 +15,28 @@ from labsupport.instructor.grading.term.ledger import Ledger
 from labsupport.submissions import records
 
 
-def convert(folder: Path) -> None:
-    """Note the pages and the tables that the last run has left in the folder."""
+def convert(folder: Path, grades: Mapping[str, Any]) -> None:
+    """Note the pages and the tables that the last run has left in the folder. `grades` is its grades.json."""
     ledger = Ledger.read(folder)
     if not ledger:
         return
-    for rows in ledger.rows.values():
-        for name, row in rows.items():
+    remarks = _remarks(grades)
+    for learner, rows in ledger.rows.items():
+        for name, stored in rows.items():
+            row = records.replace(stored, remarks=remarks.get((learner, name), ()))
             if row.exported and str(row.exported[-1]) == row.shown and not row.is_unchosen:
                 rows[name] = records.replace(row, packed=row.page, packed_with=ledger.class_list)
     outputs = Guard(folder, record_paths.OUTPUTS, folder).listed
     ledger.tables = tuple(digest for name, digest in outputs.items() if name.startswith(("canvas_", "moodle_")))
     ledger.save(folder)
+
+
+def _remarks(grades: Mapping[str, Any]) -> dict[tuple[str, str], tuple[str, ...]]:
+    """Return the comments on each page, by learner and assignment. A page whose comments are missed is packed again."""
+    found = {}
+    for learner in grades.get("learners", []):
+        for paper in learner["lessons"]:
+            overall = [paper["comment"]] if "comment" in paper else []
+            on_exercises = [f"{mark['id']}: {mark['comment']}" for mark in paper["exercises"] if "comment" in mark]
+            found[learner["learner"], paper["lesson"]] = (*overall, *on_exercises)
+    return found

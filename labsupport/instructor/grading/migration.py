@@ -114,7 +114,7 @@ def _migrate(folder: Path, found: int) -> None:
             recoding.store_tables_as_utf8(folder, found)
             format_8.convert(folder)
             _retire_tables(folder)
-        format_9.convert(folder)
+        format_9.convert(folder, read_grades(folder))
         path = folder / journal.FILE_NAME
         old, new = (json.dumps([journal.FORMAT, number]).encode() for number in (found, formats.RESULTS.current))
         write_atomically(path, path.read_bytes().replace(old, new, 1))

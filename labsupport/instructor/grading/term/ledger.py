@@ -62,6 +62,7 @@ class Row:
         shown: The mark as the report of changes shows it.
         ids, work: The `HandIn.id` and `HandIn.work` of its submissions.
         decisions: Hashes of the lines of changes.csv that applied.
+        remarks: The instructor's comments, as in `Paper.comments`.
         verdicts: The points that each exercise earned, by ID.
         counted: The work of the versions that counted.
         other_verdicts: The `verdicts` of each version that did not count, by its work.
@@ -86,6 +87,7 @@ class Row:
     ids: tuple[str, ...] = ()
     work: tuple[str, ...] = ()
     decisions: tuple[str, ...] = ()
+    remarks: tuple[str, ...] = ()
     verdicts: dict[str, float] = dataclasses.field(default_factory=dict)
     late_percent: float = 0.0
     counted: tuple[str, ...] = ()
@@ -124,7 +126,7 @@ class Row:
     def page(self) -> str:
         """A hash of everything that the learner's feedback page is made from."""
         verdicts = sorted((exercise, float(points)) for exercise, points in self.verdicts.items())
-        return short_hash(self.shown, self.work, self.decisions, verdicts, float(self.late_percent))
+        return short_hash(self.shown, self.work, self.decisions, self.remarks, verdicts, float(self.late_percent))
 
     @property
     def standing(self) -> Standing:
@@ -357,6 +359,7 @@ def _next(old: Row, paper: Paper) -> Row:
         ids=tuple(sorted({file.id for file in paper.submissions})),
         work=paper.work,
         decisions=decisions_of(paper),
+        remarks=tuple(paper.comments),
         verdicts={mark.exercise.id: mark.earned for mark in paper.marks},
         late_percent=paper.late_percent,
         counted=paper.counted,
