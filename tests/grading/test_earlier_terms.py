@@ -281,6 +281,7 @@ def tables_in(folder):
             tables[path.name] = list(csv.DictReader(file))
     for row in tables["grades.csv"]:
         row["review"] = bool(row["review"])  # A later release may reword the reason.
+        row.pop("note on term percent", None)
     return tables
 
 

@@ -184,7 +184,7 @@ def test_a_second_copy_with_only_an_added_cell_is_read(course, tmp_path):
 
 def test_the_review_shows_the_cell_of_a_resubmission_that_does_not_count_yet(course, tmp_path):
     submit(tmp_path, course, {"ada": [edit("60-1", MAJORITY)]})
-    grade(tmp_path, course)
+    grade(tmp_path, course, status=1)
     submit(tmp_path, course, {"ada": [insert(text(MINE), "why")]})
     assert grade(tmp_path, course, status=1)["ada"]["60.1"]["points"] == 1
     with served(tmp_path / "out") as (url, _):

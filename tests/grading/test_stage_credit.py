@@ -126,5 +126,7 @@ def test_the_review_points_out_a_complete_answer_that_stops_early(grade, judged_
     review = Review(graded.out)
     for page in ("queue", "exercises", "exercise", "mark"):
         assert ("looks complete" in review.page(page, learner="ann", assignment="00", exercise="00.2")) == is_shown
+    assert ("ann (00.2)" in graded.printed, "ann (00.2)" in review.page("export")) == (is_shown, is_shown)
     review.decide("ann", {"mark-00.2 v1": "2"})
+    assert "ann (00.2)" not in review.page("export")
     assert "looks complete" not in review.page("queue")

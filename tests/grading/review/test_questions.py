@@ -181,3 +181,19 @@ def test_a_final_mark_replaces_the_computed_one_until_it_is_removed(grade):
     assert grade({attempt("bob", 11): PARTLY}).points == {"bob": 85}
     review.decide("bob", {"mark": "", "points": ""})
     assert grade().points == {"bob": 54}
+
+
+def test_clearing_one_uploads_lateness_keeps_that_of_the_others(grade):
+    grade({attempt("bob", 11, "a"): PARTLY, attempt("bob", 13, "b"): RIGHT}, policy=DAILY)
+    done = grade(lines="bob,00,,no")
+    assert penalties(done) == {"v1": 0, "v2": 0}
+    Review(done.out).decide("bob", {"late-v2": ""})
+    assert penalties(grade()) == {"v1": 0, "v2": 30}
+
+
+def test_the_feedback_shows_each_versions_comment_by_itself(grade):
+    out = grade({attempt("bob", 8, "a"): PARTLY, attempt("bob", 9, "b"): RIGHT}, policy=DAILY).out
+    review = Review(out)
+    review.decide("bob", {"comment-00.1 v1": "Nearly", "comment-00.1 v2": "Right"})
+    page = review.page("feedback", learner="bob", assignment="00")
+    assert re.findall(r'class="note comment">(.*?)</p>', page) == ["Right", "On your version of 8 January: Nearly"]

@@ -75,7 +75,9 @@ def random_save(rng, review, step):
         for name in ticked if typed["comment"] else ():
             own = present.get((name, "00.1 v1", "comment"), "")
             shown = form["prefilled"]
-            asked[name, "00.1 v1", "comment"] = typed["comment"] if own in ("", shown) else f"{own}\n{typed['comment']}"
+            is_shown = bool(shown) and f"\n{shown}\n" in f"\n{own}\n"
+            replaced = f"\n{own}\n".replace(f"\n{shown}\n", f"\n{typed['comment']}\n")
+            asked[name, "00.1 v1", "comment"] = (replaced if is_shown else f"{own}\n{typed['comment']}").strip()
         return review.post("exercise", form), asked
     field = rng.choice(sorted(FIELDS))
     text = {"mark": "0.5", "points": "1", "due": "2 days", "comment": f'="{step}"'}[FIELDS[field][1]]
@@ -284,6 +286,51 @@ def test_a_comment_for_a_reopened_group_changes_no_mark(grade):
     done = grade()
     assert done.points == {"ada": 5, "bo": 4, "cy": 3.5}
     assert all(one.papers[0].comments == ["00.1: See the forum."] for one in done.results.learners)
+
+
+def test_a_reopened_group_is_selected_although_one_member_has_a_further_comment(grade):
+    review = Review(grade(FILES).out)
+    review.decide("bo", {"comment-00.1 v1": "Come and see me."})
+    review.post("exercise", group_form(review, *NAMES) | {"mark": "1", "comment": "Nearly."})
+    form = fields(review.page("exercise", assignment="00", exercise="00.1"))
+    assert (sum(name.startswith("answer-") for name in form), form["comment"]) == (3, "Nearly.")
+    review.post("exercise", form | {"comment": "Almost."})
+    comments = [values(review)[name, "00.1 v1", "comment"] for name in NAMES]
+    assert comments == ["Almost.", "Come and see me.\nAlmost.", "Almost."]
+
+
+def test_remove_marks_takes_the_points_that_were_added_to_the_exercise(grade):
+    review = Review(grade(FILES, lines="ada,00.1,0.5,,Nearly\nbo,00,1").out)
+    assert "Remove marks" in review.page("exercise", assignment="00", exercise="00.1")
+    review.post("unmark", group_form(review, *NAMES))
+    assert values(review) == {("ada", "00.1", "comment"): "Nearly", ("bo", "00", "points"): "1"}
+
+
+@pytest.mark.parametrize("way", ["form", "button"])
+def test_added_points_return_when_an_excuse_is_taken_back(grade, way):
+    review = Review(grade(FILES).out)
+    review.decide("ada", {"points": "0.5"})
+    review.decide("ada", {"excused": "on"})
+    assert grade().column()["ada"] == "EX"
+    if way == "form":
+        review.decide("ada", {"excused": ""})
+    else:
+        assert remove(review, "ada", "00", "excuse").message.endswith(": the excuse.")
+    assert grade().column()["ada"] == "3.5"
+
+
+def test_an_excuse_does_not_confirm_added_points_for_work_that_arrives_meanwhile(grade):
+    review = Review(grade(FILES).out)
+    review.decide("ada", {"points": "0.5"})
+    review.decide("ada", {"excused": "on"})
+    grade({f"ada/{FIRST}": notebook()})
+    review.decide("ada", {"excused": ""})
+    assert "you added 0.5 points" in grade().results.open["ada"][0]
+
+
+def test_removing_an_excuse_says_so(grade):
+    review = Review(grade(FILES, lines="ada,00,EX").out)
+    assert remove(review, "ada", "00", "points").message.endswith(": the excuse.")
 
 
 def test_a_comment_that_no_spreadsheet_could_hold_is_refused_with_its_limit(grade):

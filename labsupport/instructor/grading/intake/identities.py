@@ -253,10 +253,12 @@ def _look_up_in_term(
         # A late file may come from another section, or carry a former name.
         found = _look_up(owner, lms, everybody)
         return found if found.learner and found.match is not Match.PARTIAL else current
-    # A gradebook has no column for groups, so it does not dissolve one that an earlier list has named.
+    old, found = certain[0]
     with_groups = [(old, result) for old, result in results[:-1] if old.groups]
-    old, found = with_groups[0] if with_groups and with_groups[0][1].is_group else certain[0]
-    if found.learner or (current.learner and not old.worksheet):
+    if lms and lms.system is System.CANVAS and with_groups and with_groups[0][1].is_group:
+        # The file has one member's ID, but a gradebook has no column for groups, and so does not dissolve this one.
+        old, found = with_groups[0]
+    elif found.learner or (current.learner and not old.worksheet):
         old, found = min(individual, key=lambda pair: pair[1].distance)
     if found.learner and current.learner and found.learner.name == current.learner.name:
         # A revised list that corrects a username still means the same learner.
