@@ -92,7 +92,7 @@ def main(
         signal.signal(number, lambda *_: app.stop(from_signal=True))
     app.io_loop.add_callback(_say_ready, app, greeting)
     if opens_browser and not uses_redirect_file:
-        link = launch_link.add(app, app.default_url, _with_token(app))
+        link = launch_link.add(app.web_app, app.base_url, app.default_url, _with_token(app), app.log)
         app.io_loop.add_callback(launch_link.open_browser, app, _origin(app) + link)
     app.start()
     print("JupyterLab has stopped.")

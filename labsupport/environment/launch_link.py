@@ -1,8 +1,8 @@
-"""Open JupyterLab in a browser through a link that works once.
+"""Open JupyterLab or the review in a browser through a link that works once.
 
-Other users of the machine can read a browser's command line, and JupyterLab's token would let them run code as the
-learner. Jupyter's own remedy is a redirect file, but that lies in a hidden directory, which Ubuntu's Firefox may not
-open. Another user could also follow the link first. Linux knows who owns each local socket, so there the link
+Other users of the machine can read a browser's command line, and the token would let them run code as the learner, or
+change marks. Jupyter's own remedy is a redirect file, but that lies in a hidden directory, which Ubuntu's Firefox may
+not open. Another user could also follow the link first. Linux knows who owns each local socket, so there the link
 refuses them.
 """
 
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
+import logging
 import os
 import secrets
 import socket
@@ -26,7 +27,7 @@ ROOT_UID = 0  # A relay of root's brings the learner's own connection on WSL, an
 REFUSED = "The link that logs in was refused to the user with the ID %d. If that was you, open the printed address."
 
 
-def add(app: Any, page: str, page_with_token: str) -> str:
+def add(web_app: Any, base_url: str, page: str, page_with_token: str, log: logging.Logger) -> str:
     """Serve a secret path that leads to `page_with_token` once, and then to `page`. Return that path."""
     from tornado.web import RequestHandler
 
@@ -40,7 +41,7 @@ def add(app: Any, page: str, page_with_token: str) -> str:
             is_valid = secrets.compare_digest(given, secret) and time.monotonic() < expires_at
             user = peer_user(self.request.connection.stream.socket) if is_valid else None  # type: ignore[union-attr]
             if user not in (None, ROOT_UID, os.geteuid()):  # The link stays valid for the learner's browser.
-                app.log.warning(REFUSED, user)
+                log.warning(REFUSED, user)
                 self.redirect(page)
             elif is_valid:
                 expires_at = -float("inf")
@@ -48,8 +49,8 @@ def add(app: Any, page: str, page_with_token: str) -> str:
             else:  # A browser that has used the link has the login cookie, and any other gets the login page.
                 self.redirect(page)
 
-    app.web_app.add_handlers(".*$", [(f"{app.base_url}launch/([0-9a-f]+)", LaunchHandler)])
-    return f"{app.base_url}launch/{secret}"
+    web_app.add_handlers(".*$", [(f"{base_url}launch/([0-9a-f]+)", LaunchHandler)])
+    return f"{base_url}launch/{secret}"
 
 
 def peer_user(connection: socket.socket) -> int | None:

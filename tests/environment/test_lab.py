@@ -12,7 +12,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import types
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -311,10 +310,11 @@ def test_the_link_logs_in_unless_another_user_is_known_to_follow_it(peer, monkey
         monkeypatch.setattr(launch_link, "SOCKET_TABLES", [tmp_path / "tcp", tmp_path / "absent"])
 
     async def follow():
-        app = types.SimpleNamespace(web_app=tornado.web.Application(), base_url="/", log=logging.getLogger("lab"))
-        request = f"GET {launch_link.add(app, '/lab', '/lab?token=secret')} HTTP/1.0\r\n\r\n".encode()
+        app = tornado.web.Application()
+        link = launch_link.add(app, "/", "/lab", "/lab?token=secret", logging.getLogger("lab"))
+        request = f"GET {link} HTTP/1.0\r\n\r\n".encode()
         [listener] = tornado.netutil.bind_sockets(0, "127.0.0.1")
-        server = tornado.httpserver.HTTPServer(app.web_app)
+        server = tornado.httpserver.HTTPServer(app)
         server.add_socket(listener)
         port = listener.getsockname()[1]
         try:

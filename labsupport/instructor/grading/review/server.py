@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import logging
 import secrets
 import urllib.parse
 from collections.abc import Callable
@@ -17,6 +18,7 @@ import tornado.httpserver
 import tornado.netutil
 import tornado.web
 
+from labsupport.environment import launch_link
 from labsupport.errors import LabError, LearnerError
 from labsupport.instructor.grading.review import export, forms, views
 from labsupport.instructor.grading.review.desk import Busy, Desk
@@ -43,13 +45,12 @@ class Server:
 
     Attributes:
         url: The address of the queue.
-        launch_url: An address that leads there once. Other users can read it in the browser's command line.
+        launch_url: An address that leads there once, for the browser's command line. See `launch_link`.
     """
 
     def __init__(self, desk: Desk, port: int, ip: str = LOOPBACK) -> None:
         self.desk = desk
         self.token = secrets.token_hex(24)
-        self.launch_token = secrets.token_hex(24)
         try:
             sockets = tornado.netutil.bind_sockets(port, ip)
         except OSError as error:
@@ -57,10 +58,11 @@ class Server:
         routes: list = [(r"/([^/]*)/?(.*)", _Handler, {"server": self})]
         # The default log would print the token and the learners' names.
         application = tornado.web.Application(routes, log_function=lambda handler: None)
+        link = launch_link.add(application, "/", "/", f"/{self.token}/queue", logging.getLogger(__name__))
         tornado.httpserver.HTTPServer(application, max_body_size=MAX_FORM_BYTES).add_sockets(sockets)
         origin = f"http://{LOOPBACK}:{sockets[0].getsockname()[1]}"
         self.url = f"{origin}/{self.token}/queue"
-        self.launch_url = f"{origin}/{self.launch_token}/"
+        self.launch_url = origin + link
 
 
 class _Handler(tornado.web.RequestHandler):
@@ -79,10 +81,7 @@ class _Handler(tornado.web.RequestHandler):
         origin = f"http://{self.request.host}"
         is_local = self.request.host_name in (LOOPBACK, "localhost")
         is_ours = is_local and self.request.headers.get("Origin", origin) == origin
-        if is_ours and secrets.compare_digest(token, server.launch_token.encode()):
-            server.launch_token = secrets.token_hex(24)
-            self.redirect(f"/{server.token}/queue")
-        elif not (is_ours and secrets.compare_digest(token, server.token.encode())):
+        if not (is_ours and secrets.compare_digest(token, server.token.encode())):
             self.set_status(403)
             self.finish("Open the address that the review command printed. It changes with each start.")
 
