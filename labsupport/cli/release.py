@@ -59,28 +59,31 @@ def main(arguments: argparse.Namespace) -> int:
     return status
 
 
-def _with_deadlines(plan: Term, term_file: Path) -> Term:
-    """Return `plan` with each assignment's `due`, as the grader reads it."""
+def _with_dates(plan: Term, term_file: Path) -> Term:
+    """Return `plan` with each assignment's `opens` and `due`. A wrong `opens` raises `LearnerError`."""
     from labsupport.instructor.grading.policy.file import PolicyFile  # Only a term needs the grader's package.
 
     policy = PolicyFile(term_file.parent, term_file.name)
     assignments = []
+    opens = {}
     for one in plan.assignments:
+        if moment := policy.date(one.name, "opens"):
+            opens[one.name] = moment
         try:
-            due = policy.due(one.name)
+            due = policy.date(one.name, "due")
         except LearnerError as error:
             due = None
             print(f"warning: learners will not see when {one.name} is due. {error.what}")
         assignments.append(dataclasses.replace(one, due=f"{due:%Y-%m-%d %H:%M %Z}" if due else ""))
-    return dataclasses.replace(plan, assignments=tuple(assignments))
+    return dataclasses.replace(plan, assignments=tuple(assignments), opens=opens)
 
 
 def _with_solutions(arguments: argparse.Namespace, plan: Term) -> Term:
-    """Return `plan` with its deadlines, the solutions that the arguments name, and those that the edition keeps."""
+    """Return `plan` with its dates, the solutions that the arguments name, and those that the edition keeps."""
     if arguments.term:
-        plan = _with_deadlines(plan, arguments.term)
+        plan = _with_dates(plan, arguments.term)
     words = [word for word in arguments.solutions if word != handout.NONE]
-    if words and plan.assignments and not arguments.term:
+    if words and (plan.assignments or plan.unopened) and not arguments.term:
         raise LearnerError(
             f"{arguments.for_learners} belongs to a term, whose deadlines --solutions must check.",
             do="pass the term.toml of your results folder with --term",

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 from urllib.parse import quote
 
@@ -90,10 +90,17 @@ def visits(lessons: Sequence[Lesson], term: Sequence[Assignment]) -> list[Visit]
     return found
 
 
-def text(term: Sequence[Assignment], leads_with_tour: bool = False) -> str:
+def text(term: Sequence[Assignment], leads_with_tour: bool = False, unopened: Collection[str] = ()) -> str:
     """Return the text of the record."""
     record = {"assignments": [dataclasses.asdict(one) for one in term], "leads_with_tour": leads_with_tour}
-    return json.dumps(record, indent=1) + "\n"
+    return json.dumps(record | ({"unopened": sorted(unopened)} if unopened else {}), indent=1) + "\n"
+
+
+def unopened(course: Path) -> frozenset[str]:
+    """Return the IDs of the exercises that an edition's term assigns, and that the edition does not have yet."""
+    if read(course) is None:
+        return frozenset()
+    return frozenset(json.loads((course / FILE).read_bytes()).get("unopened", ()))
 
 
 def leads_with_tour(course: Path = locations.PACKAGE.parent) -> bool:

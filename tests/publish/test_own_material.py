@@ -69,6 +69,7 @@ def test_over_renewals_learners_get_only_the_named_notebooks_and_their_listed_fi
     for number, folder in reads.items():
         save(course / f"ours/solutions/{number}_work.ipynb", [generator.choice(WAYS).format(folder), ESSAY])
     released, listed = set(), set()
+    opens = 'opens = "2020-01-01 09:00+00:00"'
     for step in range(4):
         for _ in range(5):
             name = f"{generator.choice(['lessons'] * 3 + ['solutions'])}/{generator.choice(folders)}/"
@@ -78,7 +79,7 @@ def test_over_renewals_learners_get_only_the_named_notebooks_and_their_listed_fi
                 listed.add(name)
         (course / "ours" / selection.LIST).write_text("\n".join(listed))
         number = generator.choice(["60", "61"])
-        (course / "term.toml").write_text(f'extra = "ours"\n[assignments.hw]\nexercises = ["{number}"]\n')
+        (course / "term.toml").write_text(f'extra = "ours"\n[assignments.hw]\nexercises = ["{number}"]\n{opens}')
         naming = ["--term term.toml", f"--extra ours --lessons {number}"]
         options = generator.choice(naming) if step % 2 == 0 else "--extra ours"
         released |= {number} if options in naming else set()

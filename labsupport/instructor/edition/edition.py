@@ -27,7 +27,16 @@ from labsupport.documents.edition_files import (
 )
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
-from labsupport.instructor.edition import handout, inclusion, navigation, selection, structure, term, workshop
+from labsupport.instructor.edition import (
+    handout,
+    inclusion,
+    navigation,
+    opening,
+    selection,
+    structure,
+    term,
+    workshop,
+)
 from labsupport.instructor.edition.selection import file_of
 from labsupport.lessons import catalogue, omissions, route
 
@@ -59,7 +68,9 @@ def given_out(
     """
     plan = plan or term.Term()
     omitted = structure.omissions_of(ROOT / "solutions")
-    chosen = selection.Selection(ROOT, withheld, included)
+    plan = opening.without_absent(plan, withheld)
+    unopened = [one for one in catalogue.lessons() if any(each.id in plan.unopened for each in one.exercises)]
+    chosen = selection.Selection(ROOT, withheld, included, unopened=unopened, earlier=kept)
     files = dict(chosen.files)
     if not with_grader:
         files = {name: data for name, data in files.items() if not name.startswith(locations.INSTRUCTORS_TOOLS)}
@@ -72,7 +83,7 @@ def given_out(
         files[omissions.FILE] = record.encode()
     present = [omitted.applied_to(one) for one in catalogue.lessons() if one not in absent]
     leads_with_tour = plan.leads_with_tour and not plan.assignments and all(map(catalogue.is_quiz, present))
-    _fit_to_class(files, omitted, plan.assignments, leads_with_tour)
+    _fit_to_class(files, omitted, plan.assignments, leads_with_tour, plan.unopened)
     if leads_with_tour or not present:
         files = workshop.trimmed(files, present, kept, plan.assignments)
     files = chosen.final(files)
@@ -97,6 +108,7 @@ def _fit_to_class(
     omitted: omissions.Omissions,
     assignments: tuple[route.Assignment, ...],
     leads_with_tour: bool,
+    unopened: Collection[str],
 ) -> None:
     """Record the route in the files of an edition, and make its pages and notebooks follow it."""
     absent = [one for one in catalogue.lessons() if one.number in omitted.lessons]
@@ -109,7 +121,7 @@ def _fit_to_class(
             )
     if not (absent or assignments or omitted.unassigned or catalogue.extra_checks()):
         return
-    files[route.FILE] = route.text(assignments, leads_with_tour).encode()
+    files[route.FILE] = route.text(assignments, leads_with_tour, unopened).encode()
     visits = route.visits([omitted.applied_to(one) for one in present], assignments)
     end = directions.HAND_IN.format(work=directions.work(present)) if leads_with_tour else directions.END
     notebooks = {file_of(one): one for one in (*present, *catalogue.UNGRADED)}

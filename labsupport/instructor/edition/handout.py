@@ -101,7 +101,7 @@ def _weeks(plan: Term) -> dict[str, set[str]]:
 
 def _awaited(given_away: frozenset[str], plan: Term) -> frozenset[str]:
     """Return those of some exercises that can earn points. Without a term, any may be assigned later."""
-    return given_away & set().union(*_weeks(plan).values()) if plan.assignments else given_away
+    return given_away & plan.unopened.union(*_weeks(plan).values()) if plan.assignments else given_away
 
 
 def _code(exercise: Exercise) -> dict[str, str]:

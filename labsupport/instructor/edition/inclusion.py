@@ -57,7 +57,8 @@ class Choice:
         changed = []
         for name, digest in sorted(self.remembered.items()):
             handed = edition / name
-            gives_the_same = handed.is_file() and _digest(name, handed.read_bytes()) == _digest(name, files[name])
+            was_handed = handed.is_file() and name in files
+            gives_the_same = was_handed and _digest(name, handed.read_bytes()) == _digest(name, files[name])
             if digest != digests[name] and not gives_the_same:
                 changed.append(name)
         if changed:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import datetime
 import pathlib
 import sys
 from collections.abc import Callable, Mapping
@@ -23,6 +24,7 @@ from labsupport.instructor.edition import (
     handout,
     inclusion,
     missing,
+    opening,
     planning,
     selection,
     structure,
@@ -71,7 +73,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     """Run ``release``: generate lessons/ from solutions/. ``--for-learners DIR`` also builds the learners' edition.
 
     With ``--check``, only report the outdated files, and return 1 if there are any. `with_solutions` adds to the
-    edition's term the solutions that it hands out.
+    edition's term its dates, and the solutions that it hands out.
     """
     checks = catalogue.extra_checks()
     if checks and args.for_learners and not SOLUTIONS.is_dir():
@@ -225,20 +227,24 @@ def _write_edition(
     lessons, plan = term.read(term_file) if term_file else ([], term.of_edition(folder))
     if with_solutions:
         plan = with_solutions(plan)
-    if wanted is not None or not term_file:
-        lessons += catalogue.chosen_lessons(wanted)
+    named = catalogue.chosen_lessons(wanted) if wanted is not None or not term_file else []
     earlier = edition_files.read_manifest(folder)
+    now = datetime.datetime.now(datetime.timezone.utc)
+    lessons = opening.released([*lessons, *named], named, plan, earlier, now)
     files = edition.write(folder, lessons, plan, choice)
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if wanted is not None or term_file:
         given = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
         kind = f"{'the tour, and then ' * route.leads_with_tour(folder)}lesson{'s' * (len(given) > 1)}"
         print(f"the edition has {kind} {', '.join(given)}" if given else "the edition has only the tour")
-    if earlier and (absent := [one.number for one in catalogue.lessons() if edition.file_of(one) not in files]):
+    for line in opening.summary(plan, files, now):
+        print(line)
+    others = [one for one in catalogue.lessons() if not any(each.exercises_in(one) for each in plan.assignments)]
+    if earlier and (absent := [one.number for one in others if edition.file_of(one) not in files]):
         print(f"it leaves out {', '.join(absent)}; to add a lesson, name it with --lessons or in your term")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
-    for line in selection.report(Shelf(ROOT, root), files, remedy="add --include PATH"):
+    for line in selection.report(Shelf(ROOT, root), files, remedy="add --include PATH", included=choice.names):
         print(line)
     if choice.inherited and choice.remembered:
         for names in selection.by_folder(choice.remembered):

@@ -23,7 +23,7 @@ from labsupport.instructor.edition import references
 from labsupport.instructor.edition.references import LESSONS_PACKAGE, Text
 from labsupport.instructor.edition.shelf import DEFINITION, Shelf, conflict
 from labsupport.lessons import catalogue
-from labsupport.questions import question
+from labsupport.questions import beside, question
 
 LIST = "for-learners.txt"  # At the top of the course or of an instructor's folder, this names files for every output.
 COMPILED = re.compile(r"_pb2(?:_grpc)?\.pyi?$")  # protoc writes these files whenever a lesson runs.
@@ -43,6 +43,8 @@ class Selection:
         included: The files that the instructor has named for this output alone.
         is_draft: Whether the files are only searched for references, and not handed out. The course's own notebooks
             then lack their marks for resuming, which take seconds to work out.
+        unopened: The withheld lessons whose assignments open later. Their files wait too, even if they are named.
+        earlier: The files that learners already have.
 
     Attributes:
         files: The content of each file, by name. Notebooks have no solutions, and pages no passages for instructors.
@@ -53,7 +55,13 @@ class Selection:
     """
 
     def __init__(
-        self, course: Path, withheld: Collection[str] = (), included: Collection[str] = (), is_draft: bool = False
+        self,
+        course: Path,
+        withheld: Collection[str] = (),
+        included: Collection[str] = (),
+        is_draft: bool = False,
+        unopened: Collection[Lesson] = (),
+        earlier: Collection[str] = (),
     ) -> None:
         self.shelf = shelf_of(course)
         self.named = {*listed(self.shelf), *included}
@@ -69,10 +77,12 @@ class Selection:
             self.files |= self._files_of(lesson)
         for name in withheld:
             self.files.pop(name, None)
-        early = self._awaiting_notebooks(withheld) - set(included)
+        self._rehearsed = outputs_of_rehearsal(self.shelf) if self.shelf.paths.keys() - self.files.keys() else set()
+        extra = [one for one in catalogue.lessons() if _is_extra(one) and file_of(one) in withheld]
+        early = self._unneeded(self._read_in(extra)) - set(included)
+        early |= self._unneeded(self._read_in(unopened) | self._linked_in(unopened)) - set(earlier)
         self.files |= {name: self.shelf.read(name) for name in sorted(self.named - early)}
         self._added = self.shelf.paths.keys() - self.files.keys()
-        self._rehearsed = outputs_of_rehearsal(self.shelf) if self._added else set()
         self.files |= self._reached(self.files, self._added, self.shelf.read)
 
     def final(self, files: Mapping[str, bytes] | None = None) -> dict[str, bytes]:
@@ -93,18 +103,33 @@ class Selection:
         """Return the notebooks with questions. `release` has already chosen the files that their code gets."""
         return {file_of(one) for one in self._lessons if record_of(one).questions}
 
-    def _awaiting_notebooks(self, withheld: Collection[str]) -> set[str]:
-        """Return the named files that the code of an instructor's `withheld` notebook reads, and nothing else needs."""
+    def _read_in(self, lessons: Collection[Lesson]) -> set[str]:
+        """Return the named files that the code of some withheld lessons reads."""
         named = self.named - self.files.keys()
         used = set()
-        for lesson in filter(_is_extra, catalogue.lessons()) if named else ():
+        for lesson in lessons if named else ():
             solved = catalogue.solved_notebook(lesson)
-            if file_of(lesson) not in withheld:
-                continue
             if questions := record_of(lesson).questions:
                 used |= named & {f"lessons/{name}" for name in questions[0].files}
             elif solved.is_file():
                 used |= named & self._read_by([Text.of_solved(file_of(lesson), solved.read_bytes())])
+        return used
+
+    def _linked_in(self, lessons: Collection[Lesson]) -> set[str]:
+        """Return the named files that would go out with some withheld lessons anyway, or that only their tests get."""
+        named = self.named - self.files.keys()
+        used = set()
+        for lesson in lessons if named else ():
+            own = {file_of(lesson): conversion.generate(catalogue.solved_notebook(lesson)).encode()}
+            used |= named & self._reached(own, self.shelf.paths.keys(), self.shelf.read).keys()
+            used |= named.intersection(_handed(lesson))
+            used |= {name for name in named if name.startswith(f"{checks_of(lesson)}/")}
+            hidden = {key for one in record_of(lesson).questions for key in one.hidden_files}
+            used |= {name for name in named if beside.key(name.removeprefix("lessons/")) in hidden}
+        return used
+
+    def _unneeded(self, used: set[str]) -> set[str]:
+        """Return those of the files of withheld lessons that nothing else needs."""
         if not used:
             return used
         texts = _texts(self.files, used)
@@ -201,16 +226,18 @@ def require_unmarked(path: Path, data: bytes) -> None:
         )
 
 
-def report(shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in {LIST}") -> Iterator[str]:
+def report(
+    shelf: Shelf, files: Mapping[str, bytes], remedy: str = f"name it in {LIST}", included: Collection[str] = ()
+) -> Iterator[str]:
     """Yield the lines that say which of the instructor's files are among the `files` that go out, and which are not."""
     given = {name for name in files if name in shelf.paths or name.startswith(OWN_CHECKS)}
     given |= files.keys() & set(map(file_of, catalogue.lessons()))
     for names in by_folder(given - shipped.listed()):
         yield f"included your {names}"
     waiting = {name for one in catalogue.lessons() if file_of(one) not in files for name in _handed(one)}
-    early = listed(shelf) - files.keys()
+    early = listed(shelf).union(included) - files.keys()
     for names in by_folder(early):
-        yield f"kept back {names} until you hand out the notebook whose code reads them"
+        yield f"kept back {names} until you hand out the notebook that uses them"
     left = shelf.paths.keys() - files.keys() - waiting - early
     if not left and not shelf.links:
         return

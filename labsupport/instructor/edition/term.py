@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import datetime
+from collections.abc import Mapping
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
@@ -24,18 +26,23 @@ class Term:
     Attributes:
         solutions: The IDs of the exercises whose solutions the instructor hands out. See `handout`.
         leads_with_tour: Whether the instructor has chosen the tour. It matters only in a workshop without assignments.
+        opens: When learners may have each assignment that states it. See `opening`.
+        unopened: The IDs of the assigned exercises that the edition does not have yet.
     """
 
     assignments: tuple[route.Assignment, ...] = ()
     unassigned: frozenset[str] = frozenset()
     solutions: frozenset[str] = frozenset()
     leads_with_tour: bool = False
+    opens: Mapping[str, datetime.datetime] = dataclasses.field(default_factory=dict)
+    unopened: frozenset[str] = frozenset()
 
 
 def of_edition(folder: Path) -> Term:
     """Return the term for which the edition in `folder` was built."""
     solutions = frozenset(catalogue.handed_out(folder))
-    return Term(route.read(folder) or (), omissions.read(folder).unassigned, solutions, route.leads_with_tour(folder))
+    plan = Term(route.read(folder) or (), omissions.read(folder).unassigned, solutions, route.leads_with_tour(folder))
+    return dataclasses.replace(plan, unopened=route.unopened(folder))
 
 
 def read(path: Path) -> tuple[list[Lesson], Term]:

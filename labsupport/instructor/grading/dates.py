@@ -55,6 +55,11 @@ def moment(
     return found
 
 
+def has_time(text: str) -> bool:
+    """Return whether a text that `moment` has accepted states a time of day."""
+    return bool(CLOCK.search(text)) or "noon" in text.lower()
+
+
 def zone(text: str) -> datetime.tzinfo:
     """Return the time zone with an IANA name such as "Europe/Berlin", or with an offset such as "+01:00"."""
     if offset := OFFSET.fullmatch(NAMED_OFFSETS.get(text.lower(), text)):

@@ -56,13 +56,12 @@ class PolicyFile:
         """Return a setting of the whole term as it is written, or None."""
         return self._settings().get(key)
 
-    def due(self, assignment: str) -> datetime.datetime | None:
-        """Return an assignment's deadline, whatever the other settings are. Raise a `LearnerError` if it is invalid."""
+    def date(self, assignment: str, name: str) -> datetime.datetime | None:
+        """Return an assignment's `opens` or `due`, whatever the other settings are, or raise a `LearnerError`."""
         settings = {key: self.get(key) for key in ("time_zone", "date_order") if self.get(key) is not None}
-        table = {key: value for key, value in self.get("assignments")[assignment].items() if key == "due"}
+        table = {key: value for key, value in self.get("assignments")[assignment].items() if key == name}
         values = self._converted("", settings, TERM_KEYS) if table else {}
-        due = functools.partial(_due, zone=values.get("time_zone"), order=values.get("date_order", ""))
-        return self._converted(f"assignments.{assignment}.", table, {"due": due}).get("due")
+        return self._converted(f"assignments.{assignment}.", table, _date_keys(values)).get(name)
 
     def set(self, *keys: str, value: Any) -> None:
         """Set the value at a path of keys, and create the tables that lead to it."""
@@ -106,10 +105,9 @@ class PolicyFile:
         """Return the policy that the file states, or raise a `LearnerError` that names the first wrong key."""
         values = self._converted("", self._settings(), TERM_KEYS | SHARED_KEYS)
         defaults = self._rules("", Rules(), {key: values.pop(key) for key in SHARED_KEYS if key in values})
-        due = functools.partial(_due, zone=values.get("time_zone"), order=values.get("date_order", ""))
         assignments: list[Assignment] = []
         for name, table in values.pop("assignments", {}).items():
-            new = self._assignment(name, table, lessons, defaults, due)
+            new = self._assignment(name, table, lessons, defaults, _date_keys(values))
             for other in assignments:
                 if shared := sorted(new.ids & other.ids):
                     problem = f"includes {shared[0]}, which already belongs to assignments.{other.name}"
@@ -120,7 +118,7 @@ class PolicyFile:
         return Policy(tuple(assignments), defaults, **values)
 
     def _assignment(
-        self, name: str, table: Any, lessons: Mapping[str, Lesson], defaults: Rules, due: Converter
+        self, name: str, table: Any, lessons: Mapping[str, Lesson], defaults: Rules, date_keys: Mapping[str, Converter]
     ) -> Assignment:
         where = f"assignments.{name}"
         if not isinstance(table, dict):
@@ -131,7 +129,7 @@ class PolicyFile:
         keys: dict[str, Converter] = {
             "exercises": exercises,
             "optional": exercises,
-            "due": due,
+            **date_keys,
         }
         is_tour = name == catalogue.TOUR_NAME and "marks" not in table  # A table of marks may have that name too.
         implied = {"exercises": [name]} if name in lessons or is_tour else {}
@@ -150,6 +148,7 @@ class PolicyFile:
             if unused := sorted(values.keys() - {*ASSIGNMENT_KEYS, "due", "scale", "points"}):
                 raise self._error(f"{where}.{unused[0]}", "has no effect on marks from a table")
             return Assignment(title or name, name, (), name=name, rules=Rules(**{"scale": defaults.scale, **values}))
+        values.pop("opens", None)  # Only `release` uses it.
         numbers = sorted(set(map(lesson_of, ids)), key=lambda number: (catalogue.position(number), number))
         if not ids:
             problem = 'must list lessons or exercises, such as ["12", "17.1"]; for an exam, name its table with marks'
@@ -220,7 +219,7 @@ def _settings_in(text: str) -> dict[str, Any]:
 def _why_unknown(key: str, known: list[str]) -> str:
     if key in TERM_KEYS:
         return "applies to the whole term, so it belongs above the first line in square brackets"
-    if key in (*ASSIGNMENT_KEYS, "exercises", "optional", "due"):
+    if key in (*ASSIGNMENT_KEYS, "exercises", "optional", "opens", "due"):
         return "belongs below an assignment's line, such as [assignments.00]"
     if close := difflib.get_close_matches(key, known, n=1):
         return f"is not a setting; the closest one is {close[0]}"
@@ -270,9 +269,16 @@ def _one_of(*choices: str) -> Converter:
     return convert
 
 
-def _due(value: Any, zone: datetime.tzinfo | None, order: str) -> datetime.datetime:
+def _date_keys(settings: Mapping[str, Any]) -> dict[str, Converter]:
+    """Return the converters of an assignment's dates. A date alone includes that whole day in the time for the work."""
+    due = functools.partial(_moment, zone=settings.get("time_zone"), order=settings.get("date_order", ""))
+    return {"opens": functools.partial(due, is_start=True), "due": due}
+
+
+def _moment(value: Any, zone: datetime.tzinfo | None, order: str, is_start: bool = False) -> datetime.datetime:
     try:
-        return dates.moment(str(value), zone, order)
+        found = dates.moment(str(value), zone, order)
+        return found.replace(hour=0, minute=0, second=0) if is_start and not dates.has_time(str(value)) else found
     except ValueError as error:
         raise ValueError(f'{error}; a date is written like "{dates.EXAMPLE}"') from None
 
