@@ -1,10 +1,11 @@
-"""Measure how long the review takes to save a decision and send the next page, with 300 learners and 12 assignments.
+"""Measure how long the review takes to save a decision and to export, with 300 learners and 12 assignments.
 
 `bench_term` fills the record. The real command serves it over HTTP, so the browser's own time is not included.
 """
 
 from __future__ import annotations
 
+import base64
 import json
 import pathlib
 import statistics
@@ -67,6 +68,41 @@ def measure(out: pathlib.Path, size: int) -> Iterator[dict]:
         _, (_, used) = step("mark", fields(page) | {"author-0": "learner2"})
         case = "name a file's author, processor time"
         yield {"case": case, "value": used, "unit": "s", "goal": "under 1 s", "holds": used < GOAL_S}
+        yield from export(url, server, size)
+
+
+def export(url: str, server: psutil.Process, size: int) -> Iterator[dict]:
+    """Yield the processor time of each step of an export to Canvas, once the learners' pages are up to date."""
+
+    def post(action: str, form: dict[str, str]) -> str:
+        status, reply = request(url + action, form)
+        assert status == 200, reply
+        return request(url + json.loads(reply)["next"])[1]
+
+    post("export", {})
+    page = request(url + "mark?learner=learner3&assignment=00")[1]
+    post("mark", fields(page) | {"comment": "A decision precedes most exports."})
+    upload = {"name": "grades.csv", "contents": base64.b64encode(_gradebook(size).encode()).decode()}
+    steps = {
+        "open Export": lambda page: request(url + "export")[1],
+        "show the rows": lambda page: post("gradebook", upload),
+        "write the files": lambda page: post("export", fields(page)),
+        "return to the queue": lambda page: request(url + "queue")[1],
+    }
+    for name, step in steps.items():
+        used = sum(server.cpu_times()[:2])
+        page = step(page)
+        assert name != "write the files" or "canvas_00.csv" in page, page
+        yield {"case": f"{name}, processor time", "value": sum(server.cpu_times()[:2]) - used, "unit": "s"}
+
+
+def _gradebook(size: int) -> str:
+    lessons = catalogue.lessons()[:ASSIGNMENTS]
+    titles = ",".join(f"{one.number} ({500 + index})" for index, one in enumerate(lessons))
+    points = ",".join(str(one.points) for one in lessons)
+    lines = [f"Student,ID,SIS User ID,SIS Login ID,Section,{titles}", f"    Points Possible,,,,,{points}"]
+    lines += [f"learner{number},{1000 + number},,login{number},A" + "," * len(lessons) for number in range(size)]
+    return "\n".join(lines) + "\n"
 
 
 def _summary(case: str, costs: list[tuple[float, float]]) -> Iterator[dict]:

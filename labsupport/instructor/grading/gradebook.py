@@ -185,8 +185,8 @@ class Gradebook:
             if self.changes.of_answer(one.owner, exercise, work._replace(versions=answers[exercise])).settles
         ]
 
-    def results(self, filed: Filed, finds_similar: bool = True) -> Results:
-        """Return the marks of all learners. The search for similar answers is slow, and affects no mark."""
+    def results(self, filed: Filed) -> Results:
+        """Return the marks of all learners."""
         self._warnings = [*filed.warnings, *self.changes.table.warnings, *totals.warnings(self.policy)]
         if outdated := self.verdicts.count_outdated(self.to_judge(filed, filed.owners)):
             self._warnings.append(
@@ -219,6 +219,16 @@ class Gradebook:
         unused = self.changes.unused
         mistyped = [line for line, scope in unused.items() if self._should_apply(scope, assignments)]
         mistyped += [line for table in self.tables.values() for line in table.problems]
+        return Results(
+            tuple(learners),
+            tuple(assignments),
+            tuple(dict.fromkeys([*self._warnings, *unused])),
+            self.verdicts.seed,
+            unresolved=(*self.changes.unresolved, *mistyped),
+        )
+
+    def with_similar(self, found: Results) -> Results:
+        """Add the groups of similar answers to what `results` has returned. The search is slow, and affects no mark."""
         answers = (
             (
                 one.owner.name,
@@ -227,14 +237,7 @@ class Gradebook:
             )
             for part, one in self._counted.values()
         )
-        return Results(
-            tuple(learners),
-            tuple(assignments),
-            tuple(dict.fromkeys([*self._warnings, *unused])),
-            self.verdicts.seed,
-            similar=similarity.groups(answers, self.verdicts.journal) if finds_similar else (),
-            unresolved=(*self.changes.unresolved, *mistyped),
-        )
+        return dataclasses.replace(found, similar=similarity.groups(answers, self.verdicts.journal))
 
     def _should_apply(self, scope: str, assignments: Sequence[Assignment]) -> bool:
         """Return whether a line of changes.csv is meant for one of these assignments, and not for a later one."""

@@ -2,7 +2,7 @@
 
 Every change happens under the lock that ``grade`` takes, after the folder has been compared with what is in memory. A
 decision is on the disk before it is confirmed. Reading a term takes seconds, so a changed line recomputes only the
-assignments that it affects.
+assignments that it affects, and an export writes the marks that it has shown unless one of their inputs has changed.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ from labsupport.instructor.grading.term.record import Term
 from labsupport.instructor.grading.term.submitted import short_hash
 from labsupport.instructor.grading.verdicts import Verdicts
 
-FileStates = list[tuple[int, int, int] | None]
+FileState = tuple[int, int, int] | None
+FileStates = list[FileState]
 
 
 class Given(NamedTuple):
@@ -74,20 +75,37 @@ class Desk:
         self._inputs: list[Path] = []
         self._table_state: FileStates = []
         self._record_state: FileStates | None = None
+        self._before_reading: dict[Path, FileState] = {}
+        self._awaits_reading = False
+        self._compared: Results | None = None
         self.given: Given | None = None
         self.exported: Results | None = None
         self.has_unexported = False
 
     @contextlib.contextmanager
-    def current(self) -> Iterator[None]:
-        """Lock the folder, and catch up with what other processes have changed. Raise `Busy` if one still runs."""
+    def current(self, only_files: bool = False) -> Iterator[None]:
+        """Lock the folder, and catch up with what other processes have changed. Raise `Busy` if one still runs.
+
+        Args:
+            only_files: Whether the caller only lists or sends files. The record that an export has written is not read
+                until something needs its marks.
+        """
 
         def refuse() -> None:
             raise Busy(f"A grading run or an export is using {self.out}.", do="try again when it has finished")
 
         with locked(self.out, on_busy=refuse), disk_errors_explained("updating the results folder", self.out):
+            self._compared = None
             if self._record_state != _states(self._inputs):
                 self._load()
+            elif self._awaits_reading and self._table_state != self._states_of(self.table.path):
+                self._load()
+            elif self._awaits_reading and only_files:
+                pass
+            elif self.term.has_passed_deadline(self.filed):
+                self._load()
+            elif self._awaits_reading:
+                self._load_exported()
             elif self._table_state != (state := self._states_of(self.table.path)):
                 before = self.term.reviewed.lines
                 self.term.reviewed = reviewed.Reviewed(self.out)
@@ -124,14 +142,32 @@ class Desk:
             )
         self._load_course()
 
-    def _load(self, chosen: Collection[str] | None = None) -> None:
-        """Read the whole record. The pool only parses files that the journal lacks; no answer is run.
+    def _load(self) -> None:
+        """Read the whole record, and compute its marks. Those of an earlier format are exported first."""
+        self._read()
+        if self.term.is_unchecked:
+            self._write()
+            self._load_exported()
+            return
+        self.papers: dict[str, dict[str, Paper]] = {name: {} for name in self.assignments}
+        self._compute(self.assignments)
+        self._record_state = _states(self._inputs)
 
-        Args:
-            chosen: If given, the marks are exported, including these rows that need a choice.
-        """
+    def _load_exported(self) -> None:
+        """Read the record that the last export has written, because the decisions that follow are based on it."""
+        exported = self.exported
+        self._load()
+        self.exported = exported
+
+    def _read(self) -> None:
+        """Read the whole record. The pool only parses files that the journal lacks; no answer is run."""
         is_outdated = self._record_state != _states(self._inputs)
+        # An editor does not take the lock, so it can change a file while this runs.
+        watched = [] if is_outdated else [*self._inputs, self.table.path]
+        self._before_reading = dict(zip(watched, _states(watched), strict=True))
         self._record_state = None
+        self._awaits_reading = False
+        self._compared = None
         self.exported = None
         self._follow_course()
         course = self._course
@@ -139,7 +175,7 @@ class Desk:
             self._journal = migration.prepared(self.out)
         stored = self._journal
         with Downloads(self.out) as downloads, Pool(course.settings, 0) as pool:
-            with self._options(chosen or ()) as options:
+            with self._options(()) as options:
                 self.term = Term(self.out, options, course.lessons, stored, downloads)
             path = self.term.changes_path
             self._table_state = self._states_of(path)
@@ -149,21 +185,29 @@ class Desk:
             self._use(self.term.read(self._files(pool), ()))
         self.verdicts = Verdicts(course.pristine, stored, stored.get(journal.SEED, int) or 0, course.fingerprint)
         self._require_verdicts(self.assignments)
-        if chosen is not None or self.term.is_unchecked:
-            self.term.commit()
-            exported = grade.write_reports(self.term, self.filed, self.verdicts, course, self.out)
-            self.given = None
-            self._record_state = _states(self._inputs)
-            self._load()  # The decisions that follow are based on these results.
-            self.exported = exported
-            return
-        self.papers: dict[str, dict[str, Paper]] = {name: {} for name in self.assignments}
-        self._compute(self.assignments)
         policy = self.term.policy
         names = [journal.FILE_NAME, record_paths.LEDGER, "term.toml", record_paths.DOWNLOADS, policy.class_list]
         names += [one.rules.marks for one in policy.assignments]
         names += [name for name in (instructor.CHANGES, instructor.WORKBOOK) if name != path.name]
         self._inputs = [self.out / name for name in names if name]
+
+    def _is_as_read(self) -> bool:
+        """Return whether reading the record again would give the same term."""
+        before = self._before_reading
+        return bool(before) and _states(before) == list(before.values()) and not self._course.has_changed()
+
+    def _write(self) -> None:
+        """Export the term that was read last."""
+        self._record_state = None
+        self._before_reading = {}
+        self._compared = None
+        self.term.commit()
+        exported = grade.write_reports(self.term, self.filed, self.verdicts, self._course, self.out)
+        self.papers = {name: _by_learner(exported, one) for name, one in self.assignments.items()}
+        self.given = None
+        self.exported = exported
+        self._awaits_reading = True
+        self._table_state = self._states_of(self.table.path)
         self._record_state = _states(self._inputs)
 
     @contextlib.contextmanager
@@ -228,7 +272,7 @@ class Desk:
         self.losses = self.term.reviewed.losses(self.table, self.term.changes, self.assignments.values())
         found = self.term.preview(self.filed, self.verdicts, names, self.losses)
         for name in names:
-            self.papers[name] = {one.name: paper for one, paper in found.papers(self.assignments[name])}
+            self.papers[name] = _by_learner(found, self.assignments[name])
         if len(names) == len(self.assignments):
             self.notices = found
 
@@ -252,6 +296,8 @@ class Desk:
             self.term.use_changes(changes)
         self.term.changes.decide(edits)
         self.table = table
+        self._before_reading = {}
+        self._compared = None
         self.exported = None
         # Only a complete computation finds the lines that fit no learner.
         may_resolve = bool(self.notices.unresolved) and (bool(affected) or not keys <= new.keys())
@@ -322,11 +368,25 @@ class Desk:
 
     def compared(self) -> Results:
         """Return what an export would find and write, without any choice."""
-        return self.term.preview_export(self.filed, self.verdicts, self.losses)
+        if not self._compared:
+            found = self.term.preview(self.filed, self.verdicts, self.assignments, self.losses)
+            self._compared = self.term.preview_export(found, self.filed, self.verdicts)
+        return self._compared
+
+    def standing(self) -> Results:
+        """Return the present marks for the page that begins an export, without the warnings of a whole computation."""
+        learners = tuple(one for one in map(self.learner, self.owners) if one.papers)
+        assignments = tuple(one for name, one in self.assignments.items() if self.papers[name])
+        found = dataclasses.replace(self.notices, learners=learners, lessons=assignments, problems=(), unresolved=())
+        return self.term.preview_export(found, self.filed, self.verdicts)
 
     def export(self, chosen: Collection[str]) -> None:
         """Enter the marks into the ledger, and write all reports."""
-        self._load(chosen)
+        if not self._is_as_read():
+            self._read()
+        with self._options(chosen) as options:
+            self.term.use_choices(options)
+        self._write()
         self.has_unexported = False
 
     def learner(self, name: str) -> Learner:
@@ -334,12 +394,17 @@ class Desk:
         papers = tuple(own[name] for own in self.papers.values() if name in own)
         total = totals.total(papers, self.term.policy, datetime.datetime.now().astimezone())
         unfiled = tuple(one.why for one in self.filed.unfiled if one.hand_in.owner.name == name)
-        return Learner(name, self.owners[name].id, papers, unfiled=unfiled, total=total)
+        owner = self.owners[name]
+        return Learner(name, owner.id, papers, owner.listed, owner.is_group, unfiled, total)
 
 
 def scopes(assignment: Assignment) -> set[str]:
     """Return the values of the column lesson that affect an assignment."""
     return {"", assignment.name, *assignment.parts, *assignment.ids}
+
+
+def _by_learner(found: Results, assignment: Assignment) -> dict[str, Paper]:
+    return {one.name: paper for one, paper in found.papers(assignment)}
 
 
 def _differing(old: Mapping[Key, object], new: Mapping[Key, object]) -> set[Key]:

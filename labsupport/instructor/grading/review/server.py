@@ -90,9 +90,11 @@ class _Handler(tornado.web.RequestHandler):
             self.set_header("Content-Type", f"{ASSETS[page]}; charset=utf-8")
             self.write((views.TEMPLATES / page).read_bytes())
         elif page in views.PAGES:
-            await self._respond(lambda: views.PAGES[page](self._desk, self._form()), views.problem)
+            form = self._form()
+            only_files = page == "export" and bool(form["written"])
+            await self._respond(lambda: views.PAGES[page](self._desk, form), views.problem, only_files)
         elif page == "download":
-            await self._respond(self._download, views.problem)
+            await self._respond(self._download, views.problem, only_files=True)
         else:
             self.redirect(f"/{token}/queue")
 
@@ -112,10 +114,12 @@ class _Handler(tornado.web.RequestHandler):
             fields[in_utf8] = self.get_argument(name).replace("\r\n", "\n")
         return fields
 
-    async def _respond(self, reply: Callable[[], str | bytes | dict], explain: Callable[[str], str | dict]) -> None:
+    async def _respond(
+        self, reply: Callable[[], str | bytes | dict], explain: Callable[[str], str | dict], only_files: bool = False
+    ) -> None:
         for attempts_left in reversed(range(LOCK_ATTEMPTS)):
             try:
-                with self._desk.current():
+                with self._desk.current(only_files):
                     self.write(reply())
             except LabError as error:
                 if isinstance(error, Busy) and attempts_left:

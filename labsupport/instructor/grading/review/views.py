@@ -70,8 +70,8 @@ def _export(desk: Desk, query: Form) -> str:
     """Render the step of an export that the query names. Without one, the page asks for a new gradebook."""
     if query["written"] and desk.exported:
         return _render("exported", desk, results=desk.exported, files=exports(desk), same_file=exporting.SAME_FILE)
-    found = desk.compared()
     is_compared = bool(desk.given) and query["gradebook"] == desk.term.lists.name
+    found = desk.compared() if is_compared else desk.standing()
     return _render(
         "differences" if is_compared else "export",
         desk,

@@ -60,6 +60,14 @@ class Draft(NamedTuple):
     changes: instructor.Changes
 
 
+class _Computed(NamedTuple):
+    """Some marks, with the work and the gradebook that gave them."""
+
+    filed: Filed
+    gradebook: Gradebook
+    found: Results
+
+
 class Term:
     """One run's view of the record. Call `add`, `read`, `commit`, `results` and `reported`, in that order.
 
@@ -93,6 +101,8 @@ class Term:
         self._warnings: list[str] = []
         self._certain: Mapping[str, str] = {}
         self._tables: dict[str, mark_tables.MarkTable] = {}
+        self._computed: _Computed | None = None
+        self._read_at = datetime.datetime.now().astimezone()
         self._file = PolicyFile(out)
         self._earlier = earlier.Earlier(out, lessons)
         stored = Ledger.read(out)
@@ -573,8 +583,29 @@ class Term:
         return Gradebook(verdicts, self.policy, self.changes, now, self.lists.current, self._tables)
 
     def _marks(self, filed: Filed, verdicts: Verdicts, finds_similar: bool = False) -> Results:
-        found = self.gradebook(verdicts).results(filed, finds_similar)
+        """Return the marks. The last ones are used again until the work, the verdicts or the decisions are replaced."""
+        last = self._computed
+        is_same_work = last and last.filed is filed and last.gradebook.verdicts is verdicts
+        if not (last and is_same_work and last.gradebook.changes is self.changes):
+            gradebook = self.gradebook(verdicts)
+            last = self._computed = _Computed(filed, gradebook, gradebook.results(filed))
+        found = last.gradebook.with_similar(last.found) if finds_similar else last.found
         return deadlines.hold_back(anonymous.without_totals(found), self.questions)
+
+    def has_passed_deadline(self, filed: Filed) -> bool:
+        """Return whether a learner's deadline may have passed since the term was read, which changes zeros and totals."""
+        now = datetime.datetime.now().astimezone()
+        granted = {line.due for line in self.changes.table.lines.values()}
+        for assignment, folders in filed.folders:
+            in_lms = {extension for folder in folders.values() for extension in folder.extensions}
+            for due in filter(None, map(assignment.rules.deadline, {None, *granted, *in_lms})):
+                if self._read_at <= due + assignment.rules.grace <= now:
+                    return True
+        return False
+
+    def use_choices(self, options: Options) -> None:
+        """Replace the options after `read` by ones that differ only in the choices on the Export page."""
+        self._options = options
 
     @property
     def is_unchecked(self) -> bool:
@@ -668,14 +699,15 @@ class Term:
     ) -> Results:
         """Return the marks that `results` would give for some assignments, and record nothing."""
         selected = [(one, folders) for one, folders in filed.folders if one.name in assignments]
-        # A table of marks can name a learner who is known only from another assignment.
-        part = dataclasses.replace(filed, folders=selected, former=list(filed.owners.difference(filed.expected)))
+        part = filed
+        if len(selected) < len(filed.folders):
+            # A table of marks can name a learner who is known only from another assignment.
+            part = dataclasses.replace(filed, folders=selected, former=list(filed.owners.difference(filed.expected)))
         found = reviewed.hold_back(self._marks(part, verdicts), losses, self.changes_path)
         return dataclasses.replace(found, problems=(*self._warnings, *found.problems))
 
-    def preview_export(self, filed: Filed, verdicts: Verdicts, losses: Sequence[reviewed.Loss]) -> Results:
-        """Return the comparison with the gradebook that `results` would make, and record nothing."""
-        found = self.preview(filed, verdicts, [one.name for one, _ in filed.folders], losses)
+    def preview_export(self, found: Results, filed: Filed, verdicts: Verdicts) -> Results:
+        """Return the comparison that `results` would make of all marks with the gradebook, and record nothing."""
         return self._exported(found, self.ledger.copy(), filed, verdicts)[0]
 
     def _report_newcomers(self, found: Results) -> None:
