@@ -166,7 +166,7 @@ services:
     profiles: [grading]
     image: valkey/valkey:9.1.2
     environment: {REDISCLI_AUTH: "${GRADING_PASSWORD:-}"}
-    command: ["sh", "-c", 'test -n "$$REDISCLI_AUTH" && exec valkey-server --requirepass "$$REDISCLI_AUTH" --appendonly yes']
+    command: ["sh", "-c", 'test -n "$$REDISCLI_AUTH" && exec docker-entrypoint.sh valkey-server --requirepass "$$REDISCLI_AUTH" --appendonly yes']
     ports: ["6379:6379"]
     healthcheck: {test: ["CMD-SHELL", "valkey-cli ping | grep -q PONG"], interval: 1s, retries: 60}
 

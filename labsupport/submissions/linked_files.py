@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import collections
 import os
+import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -17,6 +18,9 @@ from labsupport.submissions import notebooks
 from labsupport.submissions.linked_pictures import MAX_PICTURE_BYTES, PICTURE_TYPES
 
 NO_FILE = ("http:", "https:", "//", "data:", "attachment:")  # Such an address is on the web, or inside the notebook.
+# JupyterLab's "Copy Download Link" gives such an address, which leads to a file only on the learner's machine.
+SERVED = re.compile(r"https?://(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?(?:/.*?)?/files/(?P<name>.+)", re.IGNORECASE)
+ONLY_SERVED = "its link is an address of your own JupyterLab; link to it by its path from the notebook's folder"
 
 
 def pictures(packed: Mapping[Path, Lesson], left_out: dict[Path, str]) -> list[Path]:
@@ -29,7 +33,10 @@ def pictures(packed: Mapping[Path, Lesson], left_out: dict[Path, str]) -> list[P
     handed_out = edition_files.read_manifest(locations.COURSE)
     sizes: dict[Path, int] = {}
     for notebook, lesson in packed.items():
-        for path in _linked_by_learner(notebook, lesson):
+        own_links = _added_links(notebook, lesson)
+        for served in filter(None, map(SERVED.fullmatch, own_links)):
+            left_out.setdefault(Path(served["name"]), ONLY_SERVED)
+        for path in _linked_files(notebook, own_links):
             if path in sizes or _came_with_edition(path, handed_out):
                 continue
             if why := _obstacle(path, notebook.parent, room=MAX_PICTURE_BYTES - sum(sizes.values())):
@@ -39,11 +46,16 @@ def pictures(packed: Mapping[Path, Lesson], left_out: dict[Path, str]) -> list[P
     return list(sizes)
 
 
-def _linked_by_learner(notebook: Path, lesson: Lesson) -> Iterator[Path]:
-    """Yield the files and the missing pictures that the notebook links to more often than the lesson's own text."""
+def _added_links(notebook: Path, lesson: Lesson) -> list[str]:
+    """Return the links that the notebook has more often than the lesson's own text."""
     original = conversion.unedited(lesson)
     given = collections.Counter(_links(original) if original else ())
-    for link in collections.Counter(_links(notebook.read_bytes())) - given:
+    return list(collections.Counter(_links(notebook.read_bytes())) - given)
+
+
+def _linked_files(notebook: Path, own_links: list[str]) -> Iterator[Path]:
+    """Yield the files and the missing pictures to which some links in a notebook lead."""
+    for link in own_links:
         if link.lower().startswith(NO_FILE):
             continue
         path = Path(os.path.abspath(notebook.parent / link.removeprefix("file://")))

@@ -64,6 +64,12 @@ def test_a_linked_file_is_packed_or_named_and_no_other_is(tmp_path, capsys, seed
     assert graded_values(tmp_path / ARCHIVE) == [1]
 
 
+def test_a_picture_at_jupyterlabs_own_address_is_named_and_one_on_the_web_is_not(tmp_path, capsys):
+    write(tmp_path, {"lessons/a.png": "a picture"})
+    with_text(tmp_path, "![](http://127.0.0.1:8888/files/a.png?_xsrf=2) ![](https://example.org/files/b.png)")
+    assert pack(capsys) == (set(), {"a.png"})
+
+
 def test_a_picture_beyond_the_limit_is_named_and_a_smaller_one_still_fits(tmp_path, capsys):
     half = linked_files.MAX_PICTURE_BYTES // 2
     write(tmp_path, {"lessons/a.png": bytes(half), "lessons/b.png": bytes(half + 1), "lessons/c.png": bytes(half)})

@@ -181,7 +181,7 @@ def test_a_learner_updates_reads_the_solutions_and_earns_nothing_from_them(tmp_p
     policy.write_text(TERM.replace('"01"', '"50"').replace('"02"', '"tour"'))
     hand_out = ("release", "--for-learners", tmp_path / "course", "--term", policy, "--extra", own)
     run(clone, "release")
-    run(clone, *hand_out)
+    run(clone, *hand_out, "--lessons", "50")
     with zipfile.ZipFile(tmp_path / "course.zip") as archive:
         archive.extractall(tmp_path / "home")
     learner = tmp_path / "home" / "course"

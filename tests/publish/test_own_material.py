@@ -21,7 +21,7 @@ from labsupport.view.tour_map import TourMap
 from tests.publish.editing import append, change, delete, text_cell
 from tests.publish.test_edits import GENERATED, SECOND_EXERCISE, SOLVED, course  # noqa: F401
 from tests.publish.test_selection import code_cell, write
-from tests.questions.authoring import NAME, save, solution, text
+from tests.questions.authoring import NAME, hidden, save, solution, text
 
 ESSAY = text(solution("Ours"), "points-1")
 
@@ -182,6 +182,26 @@ def test_check_builds_no_edition_from_an_outdated_list_of_exercises(course, comm
     delete(course / SOLVED, *SECOND_EXERCISE)
     assert "without --check" in command("release --check --for-learners edition --extra ours", status=2)
     assert not (course / "edition").exists()
+
+
+def test_a_helpers_pattern_brings_no_warning_about_the_hidden_tests_data(course, command):  # noqa: F811
+    helper = b"def load(name):\n    return open(f'data/{name}.csv').read()\n"
+    write(course / "ours", {"solutions/helper.py": helper, "solutions/data/secret.csv": b"7"})
+    tests = "assert size('') == 0\n" + hidden("assert size(open('data/secret.csv').read()) == 1")
+    save(course / "ours/solutions" / NAME, ["import helper  # helper.py", solution("size = len"), tests])
+    words = "release --extra ours --for-learners edition"
+    assert warnings_in(command(words)) == []
+    write(course / "ours", {"solutions/data/forgotten.csv": b"8"})
+    assert "forgotten.csv" in command(words)
+
+
+def test_every_release_names_the_text_that_refers_to_a_deleted_exercise(course, command):  # noqa: F811
+    delete(course / SOLVED, *SECOND_EXERCISE)
+    append(course / SOLVED, text_cell("left-behind", "Now break your answer to 00.2."))
+    for _ in range(2):
+        assert "00.2.”) still refers to the deleted exercise 00.2" in command("release")
+    delete(course / SOLVED, "left-behind")
+    assert "left-behind" not in command("release")
 
 
 def test_learners_see_the_deadlines_but_no_extension(course, command, monkeypatch):  # noqa: F811

@@ -99,7 +99,8 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
 
     solved = (ROOT / "solutions" / FIRST).read_bytes()
     download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
-    write(course, {"week1.zip": download, "class.csv": WORKSHEET, f"Jane Doe/{FIRST}": solved})
+    write(course, {"class.csv": WORKSHEET})
+    write(course / "submissions", {"week1.zip": download, f"Jane Doe/{FIRST}": solved})
     run([*grade, "--allow-unsandboxed"], course)
     with subprocess.Popen(with_our_python(review), cwd=course, stdout=subprocess.PIPE, text=True) as server:
         try:
@@ -127,9 +128,9 @@ def test_grade_prints_what_its_reference_shows(course):
         f"week1/Sam Poe/{FIRST}": (course / LESSON).read_bytes(),
         f"Jo Roe/{FIRST}": solved,
         f"Sam Poe/{FIRST}": solved,
-        "gradebook.csv": GRADEBOOK,
     }
-    write(course, files)
+    write(course / "submissions", files)
+    write(course, {"gradebook.csv": GRADEBOOK})
     options = ["--allow-unsandboxed", "--seed", re.search(r"seed (\d+)", first_output)[1]]
     assert first_output in run([*first, *options], course)
 

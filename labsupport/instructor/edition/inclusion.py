@@ -57,8 +57,7 @@ class Choice:
         changed = []
         for name, digest in sorted(self.remembered.items()):
             handed = edition / name
-            was_handed = handed.is_file() and name in files
-            gives_the_same = was_handed and _digest(name, handed.read_bytes()) == _digest(name, files[name])
+            gives_the_same = handed.is_file() and _digest(name, handed.read_bytes()) == _digest(name, files[name])
             if digest != digests[name] and not gives_the_same:
                 changed.append(name)
         if changed:
@@ -68,6 +67,8 @@ class Choice:
                 do="if learners should get the new version, name the file with --include; otherwise move it away, or "
                 f"withdraw all included files with --include {NONE}",
             )
+        # Learners can read the record, so it must not name a file that waits for its assignment to open.
+        digests = {name: digest for name, digest in digests.items() if name in files}
         return {FILE: json.dumps(digests, indent=1).encode() + b"\n"}
 
 

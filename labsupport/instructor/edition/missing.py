@@ -37,13 +37,18 @@ def warnings(shelf: Shelf, files: Mapping[str, bytes]) -> Iterator[str]:
         private |= {f"lessons/{name}": path for name, path in beside.listed(root / "solutions").items()}
     absent = {name for name in private.keys() - present if not selection.COMPILED.search(name)}
     has_questions = {selection.file_of(one) for one in catalogue.lessons() if selection.record_of(one).questions}
+    # A helper's pattern also fits the files of the hidden tests, which learners must lack.
+    hidden = {
+        key for one in catalogue.lessons() for each in selection.record_of(one).questions for key in each.hidden_files
+    }
+    unexplained = {name for name in absent if beside.key(name.removeprefix("lessons/")) not in hidden}
     texts = [Text.of(name, files[name]) for name in sorted(files) if not references.is_courses_code(name)]
     texts = [text for text in texts if text.prose or "/" in text.name]  # No cell runs a program at the course's top.
     written: set[str] | None = None
     for text in texts:
         linked = _targets(text) - present
         read = set() if text.name in has_questions else text.uses(absent)
-        matched = set() if text.name in has_questions else text.reaches(absent) - read
+        matched = set() if text.name in has_questions else text.reaches(unexplained) - read
         if not (linked or read or matched):
             continue
         if written is None:  # This reads every solved notebook, so it waits until something seems to be missing.

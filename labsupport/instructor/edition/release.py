@@ -110,6 +110,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
                 print(line)
     else:
         _apply(changes, root)
+        _report_mentions()
     if not changes:
         print(f"{_shown(root / 'lessons', root)}/ is up to date")
     if args.for_learners:
@@ -187,9 +188,14 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     edits.remember(root, [edition_files.GLOSSARY, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
+
+
+def _report_mentions() -> None:
+    """Name the cells that refer to a deleted exercise, for as long as they do."""
+    for exercise_id in sorted(omissions.read(ROOT).deleted):
         solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
-        for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)):
-            print(f"  {conversion.describe(cell)} still refers to it")
+        for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)) if solved.is_file() else ():
+            print(f"in {solved.name}, {conversion.describe(cell)} still refers to the deleted exercise {exercise_id}")
 
 
 def _report_obstacles(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:

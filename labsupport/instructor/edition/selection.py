@@ -235,10 +235,12 @@ def report(
     for names in by_folder(given - shipped.listed()):
         yield f"included your {names}"
     waiting = {name for one in catalogue.lessons() if file_of(one) not in files for name in _handed(one)}
-    early = listed(shelf).union(included) - files.keys()
+    early = listed(shelf) - files.keys()
     for names in by_folder(early):
         yield f"kept back {names} until you hand out the notebook that uses them"
-    left = shelf.paths.keys() - files.keys() - waiting - early
+    for names in by_folder(set(included) - files.keys() - early):
+        yield f"kept back {names} for an assignment that has not opened; repeat --include once it has"
+    left = shelf.paths.keys() - files.keys() - waiting - early - set(included)
     if not left and not shelf.links:
         return
     # Learners may well need these, so each is named.

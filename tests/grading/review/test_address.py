@@ -2,15 +2,18 @@
 
 import asyncio
 import socket
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 
 from labsupport import cli, locations
+from labsupport.environment import launch_link
 from labsupport.instructor.grading.review import command
 from labsupport.instructor.grading.review.server import Server
 from tests.grading.downloads import FIRST, PARTLY
 from tests.grading.review.serving import Review, request
+from tests.support import other_user
 
 pytestmark = pytest.mark.usefixtures("small_course")
 
@@ -31,6 +34,17 @@ def test_a_review_on_another_address_still_needs_its_token_and_a_local_host_name
         return [(await asyncio.to_thread(request, address, **headers))[0] for address, headers in visits]
 
     assert asyncio.run(visit()) == [200, 403, 403]
+
+
+def test_the_launch_link_admits_its_own_user_once(out):
+    async def visit():
+        link = urlsplit(Server(Review(out).desk, 0).launch_url)
+        if other_user.CAN_SWITCH_USER and Path(launch_link.SOCKET_TABLES[0]).exists():
+            reply = await asyncio.to_thread(other_user.send, link.port, f"GET {link.path} HTTP/1.0\r\n\r\n".encode())
+            assert "Location: /\r\n" in reply
+        return [(await asyncio.to_thread(request, link.geturl()))[0] for _ in range(2)]
+
+    assert asyncio.run(visit()) == [200, 403]
 
 
 @pytest.mark.parametrize("ip", ["127.0.0.2", "::1", "0.0..0"])
