@@ -38,6 +38,15 @@ def interrupted(grade, module, name, *arguments, **options):
         grade(*arguments, **options)
 
 
+def test_the_first_weeks_steps_write_no_file_before_the_export(week, lms, grade, out):
+    grade(policy='[assignments.00]\nexercises = ["00"]', listed=lms.download())
+    assert not grade(week).canvas()
+    review = Review(out)
+    assert "written before" not in review.compare(lms.download())
+    review.export(lms.download())
+    assert lms.read(out / "canvas_00.csv") == {("ann", "00"): 3, ("bob", "00"): 3, ("cyd", "00"): 0}
+
+
 def test_a_plain_class_list_keeps_a_file_while_its_rows_are_right(week, lms, grade):
     written = grade(week, listed=lms.download()).canvas()
     done = grade(listed="learner\nann\nbob\ncyd\n")

@@ -95,11 +95,13 @@ def test_an_instructor_sets_up_a_term_and_grades_a_download_and_a_late_file(cour
     run(release, course)
     assert (course / "course.zip").exists()
     (shown,) = code_blocks(DOCS / "first-week.md", "text")
+    plan = [word for word in plan if word not in ("--class", "class.csv")]  # This instructor uses Moodle.
     assert shown.removesuffix("...\n") in run(plan, course)
 
     solved = (ROOT / "solutions" / FIRST).read_bytes()
     download = zipped({f"Jo Roe_1_assignsubmission_file/{FIRST}": solved})
-    write(course, {"class.csv": WORKSHEET})
+    write(course, {"worksheet.csv": WORKSHEET})
+    grade += ["--class", "worksheet.csv"]
     write(course / "submissions", {"week1.zip": download, f"Jane Doe/{FIRST}": solved})
     run([*grade, "--allow-unsandboxed"], course)
     with subprocess.Popen(with_our_python(review), cwd=course, stdout=subprocess.PIPE, text=True) as server:
