@@ -116,6 +116,8 @@ def test_a_gradebook_of_strangers_is_refused_and_changes_nothing(week, lms, grad
         Review(out).compare(STRANGERS)
     with pytest.raises(LearnerError, match="none of your learners"):
         grade(listed=STRANGERS)
+    with pytest.raises(LearnerError, match=r"class\.csv lists none"):
+        grade()  # The refused file has replaced the term's class list.
     done = grade(listed=lms.download())
     assert done.canvas() == written and list(done.points) == ["ann", "bob", "cyd"]
 
@@ -160,3 +162,22 @@ def test_moodles_feedback_has_only_the_worksheets_learners_and_keeps_them(grade,
     assert recipients(grade(listed=lms.download())) == ["ann", "bob"]
     del lms.grades["bob"]
     assert recipients(grade(listed=lms.download())) == ["ann"]
+
+
+def test_another_sections_worksheet_keeps_a_file_for_moodle(grade):
+    lms = model_lms.Moodle(["ann", "bob"])
+    grade({lms.submit("ann"): RIGHT, lms.submit("bob"): PARTLY}, listed=lms.download())
+    lms.upload(grade().out)
+    written = grade(lines="bob,00,1", listed=lms.download()).moodle()
+    del lms.grades["bob"]
+    assert grade(listed=lms.download()).moodle() == written == {"Participant 2": "4.00"}
+
+
+@pytest.mark.parametrize("typed", [None, 1])
+def test_a_groups_page_for_canvas_has_no_comment_on_its_submitter(typed, lms, grade):
+    lms.edit("ann", typed)
+    policy = '[assignments.00]\ngroups = [["ann", "bob"]]'
+    done = grade({lms.submit("ann"): RIGHT}, policy=policy, lines="ann,00,,,Private.", listed=lms.download())
+    [page] = done.feedback().values()
+    assert recipients(done) == ["ann"] and b"Private." not in page and b"ann; bob" in page
+    assert "send these pages yourself" not in done.printed

@@ -19,7 +19,7 @@ from labsupport.instructor.grading.results import Export, Learner, Paper, Result
 # Why a file is deleted, by its extension.
 DELETED = {
     ".csv": "the marks have arrived or are out of date.",
-    ".zip": "the pages were sent, wait for their marks or belong to another gradebook.",
+    ".zip": "each page's mark has arrived, is not exported yet or belongs to another gradebook.",
 }
 
 
@@ -75,8 +75,11 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     if any(file.system is System.CANVAS for file in files):
         advice = f"Upload it ({len(own.learners)} in all) with Re-Upload Submissions, and only once."
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
-    if without := [learner.name for learner, paper in papers if not any(file.reply for file in paper.files)]:
+    readers = {learner.name for members in _readers(results, lesson) for learner, _ in members}
+    if without := [learner.name for learner, _ in papers if learner.name not in readers]:
         advice += f" It has no file for work that came in another way, so send these pages yourself: {some(without)}."
+    if any(file.is_shared and file.system is System.CANVAS for _, paper in papers for file in paper.files):
+        advice += " A group has one file, which reaches all members if Canvas knows the group."
     return advice
 
 
@@ -85,15 +88,31 @@ def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[s
 
     The LMS shows a group's file to all its members, so it has only the instructor's changes that they share.
     """
-    recipients: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
-    for learner, paper in results.papers(lesson):
-        if reply := next((file.reply for file in paper.files if file.reply), ""):
-            recipients[reply].append((learner, paper))
     learners = []
-    for members in recipients.values():
+    for members in _readers(results, lesson):
         exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
         if exported:
             page = group_feedback.shared(exported, [paper for _, paper in members])
+            if not any(file.reply for file in page.files):  # Only the submitter's files have the name for the reply.
+                page = dataclasses.replace(page, files=members[0][1].files)
             name = "; ".join(learner.name for learner, _ in members)
             learners.append(Learner(name, "", (page,)))
     return dataclasses.replace(results, learners=tuple(learners))
+
+
+def _readers(results: Results, lesson: Lesson) -> list[list[tuple[Learner, Paper]]]:
+    """Return the learners who can read each feedback file, starting with one whom the file's name addresses."""
+    by_reply: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
+    canvas_replies = {}
+    others = []
+    for learner, paper in results.papers(lesson):
+        if reply := next((file.reply for file in paper.files if file.reply), ""):
+            by_reply[reply].append((learner, paper))
+            canvas_replies |= {file.id: reply for file in paper.files if file.reply and file.system is System.CANVAS}
+        else:
+            others.append((learner, paper))
+    # Canvas names a group's file after one member, but shows the reply to all of them.
+    for learner, paper in others:
+        for reply in {canvas_replies[file.id] for file in paper.files if file.id in canvas_replies}:
+            by_reply[reply].append((learner, paper))
+    return list(by_reply.values())

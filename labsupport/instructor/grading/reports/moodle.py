@@ -16,6 +16,7 @@ import contextlib
 import dataclasses
 import datetime
 import re
+import types
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
@@ -47,12 +48,14 @@ class Sheet(NamedTuple):
 
     Attributes:
         zone, date_order: How to read its times.
+        unlisted: The rows of the learners who are only in an earlier worksheet, such as another section's.
     """
 
     roster: Roster
     entries: Mapping[str, Sequence[Entry]]
     zone: datetime.tzinfo | None = None
     date_order: str = ""
+    unlisted: Mapping[str, Sequence[Entry]] = types.MappingProxyType({})
 
 
 def worksheets(results: Results, known: Sequence[tuple[Roster, Collection[str]]]) -> dict[str, Sheet]:
@@ -72,7 +75,10 @@ def worksheets(results: Results, known: Sequence[tuple[Roster, Collection[str]]]
         numbered = {name for one, name, own in numbers if any(entry.id == own for entry in entries[one.name])}
         beside = {paper.lesson.name for _, paper in papers if any(file.source in sources for file in paper.files)}
         for name in numbered or beside - individual:
-            found.setdefault(name, Sheet(roster, entries))
+            latest = found.setdefault(name, Sheet(roster, entries))
+            if roster.header == latest.roster.header:
+                missing = {learner: own for learner, own in entries.items() if own and not latest.entries[learner]}
+                found[name] = latest._replace(unlisted=missing | dict(latest.unlisted))
     return found
 
 
@@ -170,16 +176,18 @@ def _import(
             too_high.append(learner.name)
             plan.refused.add((learner.name, lesson.name))
         elif paper.is_final:
-            for entry in sheet.entries[learner.name]:
+            for entry in sheet.entries[learner.name] or sheet.unlisted.get(learner.name, ()):
                 row, update = _row(
                     sheet, entry, learner.name, paper, factor, known.get((learner.name, lesson.name), ())
                 )
                 row.display_error = display_error
+                row.is_listed = bool(sheet.entries[learner.name])
                 rows.append(row)
                 updates[row.key] = update
     if too_high:
         plan.unresolved.append(Reason(Kind.ABOVE_MAXIMUM, name=named(lesson.number), learners=some(too_high)))
-    if lacking := [row.person for row in rows if updates[row.key].lacks_words and number(row.shown) == row.new]:
+    listed = [row for row in rows if row.is_listed]
+    if lacking := [row.person for row in listed if updates[row.key].lacks_words and number(row.shown) == row.new]:
         plan.warnings.append(
             f"These learners keep the comment on {named(lesson.number)} that was typed in Moodle, so your comments "
             f"from the review are only in their feedback files: {some(lacking)}."

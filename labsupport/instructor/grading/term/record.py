@@ -111,8 +111,6 @@ class Term:
         if self._file.is_new:
             self._earlier.describe(self._file)
             self.ledger.assigned = ()
-        if options.roster:
-            wrong_gradebooks.refuse_own_table(options.roster, self.ledger)
         if not stored:
             self._warnings += self._earlier.notes
         if self.ledger.class_list_path and self._file.get("class_list") is None:
@@ -128,6 +126,8 @@ class Term:
         # Learners who hand in their whole folder include the tour, so it counts only where it is assigned.
         self._counted = {key: one for key, one in lessons.items() if key in assigned or not catalogue.is_stop(key)}
         class_list = options.roster or self._path(self.policy.class_list)
+        if class_list:
+            wrong_gradebooks.refuse_own_table(class_list, self.ledger)
         is_same_list = not options.roster and self.policy.class_list == self.ledger.class_list_path
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
@@ -331,8 +331,9 @@ class Term:
             raise LearnerError(f"No submissions were found in {', '.join(places)}.", do=do)
         self._submitted = found
         filed = self._filed(found)
-        if self._options.roster and not places and not self._options.remove:
-            wrong_gradebooks.refuse_strangers(self.lists, filed, self.ledger)
+        if not (self._options.roster and places) and not self._options.remove:
+            name = (self._options.roster or Path(self.policy.class_list)).name
+            wrong_gradebooks.refuse_strangers(name, self.lists, filed, self.ledger)
         return filed
 
     def _read(self, files: collect.Files, lessons: Mapping[str, Lesson]) -> submitted.Submitted:

@@ -18,11 +18,11 @@ def refuse_own_table(path: Path, ledger: Ledger) -> None:
     """Raise `LearnerError` for a table that an export has written, whose marks would all count as delivered."""
     if os.path.isfile(path) and os.access(path, os.R_OK) and digest_of(path) in ledger.tables:
         raise LearnerError(
-            "This file is one that the grader wrote for you to import, and not a gradebook.", do=DOWNLOAD
+            f"{path.name} is a file that the grader wrote for you to import, and not a gradebook.", do=DOWNLOAD
         )
 
 
-def refuse_strangers(lists: ClassLists, filed: Filed, ledger: Ledger) -> None:
+def refuse_strangers(file_name: str, lists: ClassLists, filed: Filed, ledger: Ledger) -> None:
     """Raise `LearnerError` for a gradebook that has none of the term's learners.
 
     If no learner on the earlier lists has any work, those were the wrong ones, and this gradebook may replace them.
@@ -39,7 +39,7 @@ def refuse_strangers(lists: ClassLists, filed: Filed, ledger: Ledger) -> None:
             with_work += owner.listed
     if with_work and not any(map(gradebook.counterpart, with_work)):
         raise LearnerError(
-            "This gradebook lists none of your learners.",
+            f"{file_name} lists none of your learners.",
             cause="it belongs to another course, or to a section that has no work here yet",
             do="use this course's gradebook; to add a section, grade its submissions with its gradebook in --class",
         )
