@@ -64,8 +64,10 @@ def test_a_blank_that_an_earlier_release_made_final_is_asked_about_only_in_new_w
 
 
 def test_an_answer_in_a_test_cell_is_shown_and_needs_a_mark(term):  # noqa: F811
-    assert not submit(term, {"tests-60": "\nprint('trying')"}).open
-    [reason] = submit(term, {"tests-60": f"\n{CODE['right']}"}).open
+    submit(term, {"check-60-1": "\nprint('trying')", "prose-60": FULL})
+    assert not term.decide({"mark-60.2 v1": "0"}, learner="cy").open
+    submit(term, {"check-60-1": f"\n{CODE['right']}", "prose-60": FULL})
+    [reason] = term.decide({"mark-60.2 v2": "0"}, learner="cy").open
     assert "edited test cell" in reason
     assert "majority" in term.review().page("answer", learner="cy", assignment="hw", exercise="60.1 v2")
     paper = term.decide({"mark-60.1 v2": "2"}, learner="cy")

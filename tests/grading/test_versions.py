@@ -12,6 +12,7 @@ from labsupport.instructor.grading.intake.changes_table import ChangesTable
 from labsupport.instructor.grading.policy.rules import Policy
 from labsupport.instructor.grading.review import groups, items
 from labsupport.lessons import catalogue
+from labsupport.submissions.reasons import Kind, kind_of
 from tests.grading import downloads, resubmitting
 from tests.grading.resubmitting import CODE, FULL, POLICY, THIN, Version
 from tests.grading.review.serving import Review, fields
@@ -67,10 +68,15 @@ def term(course, tmp_path, small_course):
     return Term(tmp_path, course)
 
 
+def beside_blanks(paper):
+    """Return the reasons in the queue, except those about the written questions that a version leaves blank."""
+    return [reason for reason in paper.open if kind_of(reason) is not Kind.BLANK]
+
+
 @pytest.mark.parametrize("first", ["", THIN], ids=["blank", "thin"])
 def test_a_mark_for_a_late_written_answer_has_its_penalty(term, first):
     term.grade(Version("ann", 9, prose=first), lines="ann,60.2,,1" if first else "")
-    [reason] = term.grade(Version("ann", 12, prose=FULL))["ann"].open
+    [reason] = beside_blanks(term.grade(Version("ann", 12, prose=FULL))["ann"])
     assert "mark the answer to 60.2 in v2" in reason and f"from {3 if first else 2} to 4" in reason
     page = term.review().page("mark", learner="ann", assignment="hw")
     assert FULL in page and first in page and "2020-01-12 09:00 · late, −20%" in page
@@ -108,7 +114,7 @@ def test_credit_for_one_answer_settles_no_other_that_could_not_be_judged(term, m
     term.grade(Version("ann", 9, "wrong"), Version("ann", 10, "unjudged"))
     assert "(v2), another version, might earn more points" in term.grade(lines=line)["ann"].open[0]
     paper = term.decide({"mark-60.1 v2": "2"})
-    assert (paper.points, paper.open) == (2, [])
+    assert (paper.points, beside_blanks(paper)) == (2, [])
 
 
 def test_a_label_is_never_used_again(term):
@@ -130,7 +136,7 @@ def test_a_mark_and_a_comment_stay_with_their_answer_if_their_version_is_removed
     for old, new in itertools.pairwise(versions):
         term.grade(new)
         paper = term.grade(flags=["--remove", old.name])["ann"]
-        assert (paper.points, paper.open, paper.comments) == (4, [], ["60.1: Copied", "61.1: Off by one"])
+        assert (paper.points, beside_blanks(paper), paper.comments) == (4, [], ["60.1: Copied", "61.1: Off by one"])
     assert term.decide({f"mark-60.2 {label}".strip(): "2.5"}).points == 3.5
     term.grade(Version("ann", 10, prose=FULL))
     paper = term.grade(flags=["--remove", versions[-1].name])["ann"]
@@ -225,7 +231,7 @@ def test_a_corrected_comment_stays_with_its_version(term, how):
         paper = term.grade(lines="ann,60.1,,,,Off by one")["ann"]
     else:
         paper = term.decide({"comment-60.1": "Off by one"})
-    assert (paper.comments, paper.open) == (["60.1: On your version of 9 January: Off by one"], [])
+    assert (paper.comments, beside_blanks(paper)) == (["60.1: On your version of 9 January: Off by one"], [])
 
 
 @pytest.mark.parametrize("line", ["ann,hw,,,,{}", "ann,hw,,,0,{}"], ids=["comment", "confirmation"])
@@ -262,7 +268,7 @@ def test_an_upload_with_two_lessons_has_one_time(term):
     page = term.review().page("mark", learner="ann", assignment="hw")
     assert [name for name in fields(page) if name.startswith("submitted")] == ["submitted-60 v2", "submitted-60 v1"]
     paper = term.decide({"submitted-60 v2": "2020-01-12 09:00"})
-    assert (paper.points, paper.open, [part.late_percent for part in paper.parts]) == (3.2, [], [20, 20])
+    assert (paper.points, beside_blanks(paper), [part.late_percent for part in paper.parts]) == (3.2, [], [20, 20])
     assert not paper.parts[0].others[0].late
 
 

@@ -307,7 +307,8 @@ def candidates(
         for lesson in sorted(graded):
             distinct: dict[str, Notebook] = {}
             for one in sorted(lessons[lesson], key=_precedence):
-                if one.begun or one.has_added_cells or not distinct:
+                is_in_test_cell = any(answer.in_test_cell for answer in one.exercises)
+                if one.begun or one.has_added_cells or is_in_test_cell or not distinct:
                     distinct.setdefault(one.digest, one)
             not_graded = max(0, len(distinct) - MAX_VERSIONS)
             versions = list(distinct.values())[:MAX_VERSIONS]
