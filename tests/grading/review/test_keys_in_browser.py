@@ -122,6 +122,13 @@ def test_a_reopened_group_spreads_neither_its_mark_nor_its_comment(out, group):
     ]
 
 
+def test_select_all_includes_the_answers_that_are_not_pending(group):
+    group.locator("[form=group]").first.uncheck()
+    group.locator("[form=group]").first.evaluate("box => delete box.dataset.pending")
+    group.get_by_role("button", name="Select all", exact=True).click()
+    expect(group.locator("[form=group]:not(:checked)")).to_have_count(0)
+
+
 def test_a_second_click_on_remove_takes_no_other_value(out, group):
     enter(group, "1", then="00.1")
     follow(group, group.get_by_role("link", name="Decisions"), then="Decisions")
