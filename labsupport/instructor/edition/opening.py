@@ -63,7 +63,7 @@ def _require_consent(
         raise LearnerError(
             f"{file_of(lesson)} has work of both {opened[0].name} and {closed[0].name}, which has not opened yet, "
             "so the edition was not written.",
-            do=f"move that work into a notebook of its own; or to hand all of it out now, add --lessons {lesson.number}",
+            do=f"give that work its own notebook; or to hand all of it out now, add --lessons {lesson.number}",
         )
     if undated := [one.name for one in opened if one.name not in plan.opens]:
         raise LearnerError(

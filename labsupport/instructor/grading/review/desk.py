@@ -98,14 +98,13 @@ class Desk:
             self._compared = None
             if self._record_state != _states(self._inputs):
                 self._load()
-            elif self._awaits_reading and self._table_state != self._states_of(self.table.path):
-                self._load()
-            elif self._awaits_reading and only_files:
-                pass
+            elif self._awaits_reading:
+                if self._table_state != self._states_of(self.table.path):
+                    self._load()
+                elif not only_files:
+                    self._load_exported()
             elif self.term.has_passed_deadline(self.filed):
                 self._load()
-            elif self._awaits_reading:
-                self._load_exported()
             elif self._table_state != (state := self._states_of(self.table.path)):
                 before = self.term.reviewed.lines
                 self.term.reviewed = reviewed.Reviewed(self.out)
@@ -155,7 +154,7 @@ class Desk:
 
     def _load_exported(self) -> None:
         """Read the record that the last export has written, because the decisions that follow are based on it."""
-        exported = self.exported
+        exported = None if self.term.has_passed_deadline(self.filed) else self.exported
         self._load()
         self.exported = exported
 

@@ -593,7 +593,7 @@ class Term:
         return deadlines.hold_back(anonymous.without_totals(found), self.questions)
 
     def has_passed_deadline(self, filed: Filed) -> bool:
-        """Return whether a learner's deadline may have passed since the term was read, which changes zeros and totals."""
+        """Return whether a learner's deadline may have passed since the term was read, which changes marks."""
         now = datetime.datetime.now().astimezone()
         granted = {line.due for line in self.changes.table.lines.values()}
         for assignment, folders in filed.folders:
