@@ -65,6 +65,10 @@ class Desk:
         has_unexported: Whether a decision was stored since the last export.
     """
 
+    term: Term
+    table: ChangesTable
+    assignments: dict[str, Assignment]
+
     def __init__(self, out: Path, modules: Sequence[str] = ()) -> None:
         if not (out / record_paths.LEDGER).is_file():
             raise LearnerError(f"{out} holds no graded term.", do=f"run grade SUBMISSIONS --out {out} first")
