@@ -65,6 +65,10 @@ class Desk:
         has_unexported: Whether a decision was stored since the last export.
     """
 
+    term: Term
+    table: ChangesTable
+    assignments: dict[str, Assignment]
+
     def __init__(self, out: Path, modules: Sequence[str] = ()) -> None:
         if not (out / record_paths.LEDGER).is_file():
             raise LearnerError(f"{out} holds no graded term.", do=f"run grade SUBMISSIONS --out {out} first")
@@ -98,14 +102,13 @@ class Desk:
             self._compared = None
             if self._record_state != _states(self._inputs):
                 self._load()
-            elif self._awaits_reading and self._table_state != self._states_of(self.table.path):
-                self._load()
-            elif self._awaits_reading and only_files:
-                pass
+            elif self._awaits_reading:
+                if self._table_state != self._states_of(self.table.path):
+                    self._load()
+                elif not only_files:
+                    self._load_exported()
             elif self.term.has_passed_deadline(self.filed):
                 self._load()
-            elif self._awaits_reading:
-                self._load_exported()
             elif self._table_state != (state := self._states_of(self.table.path)):
                 before = self.term.reviewed.lines
                 self.term.reviewed = reviewed.Reviewed(self.out)
@@ -155,7 +158,7 @@ class Desk:
 
     def _load_exported(self) -> None:
         """Read the record that the last export has written, because the decisions that follow are based on it."""
-        exported = self.exported
+        exported = None if self.term.has_passed_deadline(self.filed) else self.exported
         self._load()
         self.exported = exported
 
