@@ -16,13 +16,13 @@ import zoneinfo
 ZONE = "America/New_York"
 
 
-def _as_csv(rows):
+def as_csv(rows):
     text = io.StringIO()
     csv.writer(text).writerows(rows)
     return text.getvalue()
 
 
-def _records(path):
+def records(path):
     return list(csv.DictReader(io.StringIO(path.read_text("utf-8-sig")))) if path.exists() else []
 
 
@@ -78,11 +78,16 @@ class Moodle:
             ]
             comment = re.sub(r"^(?=[=+@-])", "'", displayed(grade.comment))
             rows.append([f"Participant {self.numbers[name]}", name, "", mark, self.maximum, *times, comment])
-        return _as_csv(rows)
+        return as_csv(rows)
 
-    def upload(self, out):
-        for row in _records(out / "moodle_00.csv"):
-            name = list(self.numbers)[int(row["Identifier"].split()[1]) - 1]
+    def name_in(self, row):
+        """Return the learner that a worksheet's row is for."""
+        [name] = [name for name, number in self.numbers.items() if row["Identifier"] == f"Participant {number}"]
+        return name
+
+    def upload(self, out, file="moodle_00.csv"):
+        for row in records(out / file):
+            name = self.name_in(row)
             grade = self.grades[name]
             try:
                 time = datetime.datetime.fromisoformat(row["Last modified (grade)"])
@@ -129,7 +134,7 @@ class Canvas:
         ]
         for number, (name, cells) in enumerate(self.learners.items(), 1):
             rows.append([name, number, *cells, *(self.mark(name, lesson) for lesson in self.maxima)])
-        return _as_csv(rows)
+        return as_csv(rows)
 
     def upload(self, out):
         for lesson in self.maxima:
@@ -138,7 +143,7 @@ class Canvas:
     def read(self, path):
         """Return the marks that an import of one file would set."""
         found = {}
-        for row in _records(path)[1:]:
+        for row in records(path)[1:]:
             for title in list(row)[5:] if row["Student"] in self.learners else ():
                 lesson = "term" if title.startswith("Term total") else re.search(r"\d\d", title)[0]
                 found[row["Student"], lesson] = float(row[title])
