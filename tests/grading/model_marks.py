@@ -6,6 +6,7 @@ It shares no code with the gradebook. A missing decision makes the total a range
 from __future__ import annotations
 
 import dataclasses
+import math
 from typing import NamedTuple
 
 from tests.grading.resubmitting import LESSONS, Version
@@ -54,6 +55,7 @@ class Record:
         left: The answers that the instructor has left at their own points.
         comments: The comments by answer. That on the assignment has the key None.
         awards: The added points and the final mark, under "points" and "mark".
+        exported: The marks that were decided at the time of an export.
     """
 
     uploads: list[list[Version]] = dataclasses.field(default_factory=list)
@@ -64,6 +66,7 @@ class Record:
     left: set[Answer] = dataclasses.field(default_factory=set)
     comments: dict[Answer | None, str] = dataclasses.field(default_factory=dict)
     awards: dict[str, Award] = dataclasses.field(default_factory=dict)
+    exported: set[float] = dataclasses.field(default_factory=set)
 
     @property
     def versions(self):
@@ -138,6 +141,22 @@ class Record:
                 award.least = min(award.least, self.earned())
                 award.most = max(award.most, self.earned(untimed_share=1))
 
+    def unread_blanks(self):
+        """Return the blank written answers without a mark. Every version has answered the other question."""
+        written = [answers(version)[1] for version in self.versions]
+        return [answer for answer in dict.fromkeys(written) if not answer.text and answer not in self.marks]
+
+    def _must_ask_about_blank(self):
+        """Return whether each version that may count for some lesson has such a blank, in a mark that is not yet out."""
+        if self.awards or not self.is_mark_known or self.mark in self.exported:
+            return False
+        for versions in filter(None, map(self.of_lesson, LESSONS)):
+            most = max(map(self.version_points, versions))
+            best = [one for one in versions if math.isclose(self.version_points(one), most)]
+            if all(answers(one)[1] in self.unread_blanks() for one in best):
+                return True
+        return False
+
     def _lacks_decision(self, untimed_share):
         is_replaced = "mark" in self.awards and self.awards["mark"].seen == len(self.versions)
         return not is_replaced and self.earned(LOWEST) != self.earned(HIGHEST, untimed_share)
@@ -145,7 +164,7 @@ class Record:
     @property
     def must_ask(self):
         """Whether the mark must be in the queue. Without an extension, late work loses at least 10%."""
-        if self._lacks_decision(untimed_share=1 if self.extension else 0.9):
+        if self._lacks_decision(untimed_share=1 if self.extension else 0.9) or self._must_ask_about_blank():
             return True
         award = self.awards.get("mark") or self.awards.get("points")
         if not award or ("mark" in self.awards and self.computed <= award.value):
@@ -155,5 +174,7 @@ class Record:
     @property
     def may_ask(self):
         """Whether the mark may be in the queue. The rules leave open whether a corrected time improves the work."""
+        if self.unread_blanks():
+            return True
         award = self.awards.get("mark") or self.awards.get("points")
         return self._lacks_decision(untimed_share=1) or bool(award and self.earned(untimed_share=1) > award.least)

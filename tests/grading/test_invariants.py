@@ -5,7 +5,8 @@
 3. A time for one version changes no other version's points.
 4. A new version never lowers a mark, and an identical file changes nothing.
 5. Every value in a field is in its version's total, and no comment disappears.
-6. Improved work never gains added points, or stays under a mark, without a question.
+6. Improved work never gains added points, or stays under a mark, without a question. Nor does a blank written
+   answer earn 0 without one.
 7. After a download, an export and an import, the LMS has every decided mark except the unchosen rows. A second round
    is empty.
 8. With a current gradebook, no mark falls and no typed mark changes without a choice on that row.
@@ -345,7 +346,7 @@ class Term:
             record = self.records[name]
             untimed = [upload for upload in record.uploads if record.lacks_time(upload[0])]
             written = [answers(version)[1] for version in record.versions if version.prose]
-            unmarked = [answer for answer in written if answer not in record.marks]
+            unmarked = [answer for answer in written if answer not in record.marks] + record.unread_blanks()
             if self.papers[name].questions:
                 self._reply(name)
             elif untimed and (not unmarked or self.random.random() < 0.5):
@@ -367,6 +368,10 @@ class Term:
         """Return the decided marks. Moodle takes none above its maximum."""
         marks = {name: record.mark for name, record in self.records.items() if not self.papers[name].open}
         return {name: mark for name, mark in marks.items() if mark <= MAXIMUM or isinstance(self.lms, Canvas)}
+
+    def _note_exported(self, marks):
+        for name, mark in marks.items():
+            self.records[name].exported.add(mark)
 
     def type_in_lms(self, name):
         # Computed marks are multiples of 0.05, so none equals this one.
@@ -407,6 +412,7 @@ class Term:
         for name in kept:
             self.records[name].award("mark", before[name])
             marks[name] = before[name]
+        self._note_exported(marks)
         self.check(*kept)
         self.typed -= {name for name, mark in marks.items() if mark == before[name]}
 
@@ -434,6 +440,7 @@ class Term:
         number = self.random.randrange(len(self.gradebooks))
         print("export against gradebook", number)
         named = self.instructor.export(self.gradebooks[number], {}, is_fresh=False)
+        self._note_exported(self._exportable())
         self.check()
         table = self.lms.table(self.instructor.out)
         assert not named or set(table) == named
