@@ -5,25 +5,35 @@ from __future__ import annotations
 import html
 import re
 import zipfile
+from typing import NamedTuple
 
 from tests.grading.model_sites import MAXIMA, NAMES, authors
 
 
-def pages_in(path, site, assignment):
-    """Return the text of each page in a feedback zip, by the learners who get it."""
-    if not path.exists():
-        return {}
-    with zipfile.ZipFile(path) as archive:
-        return {
-            site.recipients(name, assignment): html.unescape(archive.read(name).decode()) for name in archive.namelist()
-        }
+class Subject(NamedTuple):
+    """The mark and the comment that a page's learners share. Each is None if they differ."""
+
+    mark: float | None
+    comment: str | None
+
+
+class Packed(NamedTuple):
+    """A page that an export has packed.
+
+    Attributes:
+        gradebook: The text of the gradebook that it was first packed with, or None after an irregular export.
+    """
+
+    page: str
+    subject: Subject
+    gradebook: str | None
 
 
 class Feedback:
     """Judges the feedback zips of one term.
 
     Attributes:
-        packed: The last page for some learners and an assignment, with the mark and the comments that it was for.
+        packed: The last page for each pair of some learners and an assignment.
     """
 
     def __init__(self, model, deliveries, out):
@@ -33,51 +43,67 @@ class Feedback:
         self.out = out
         self.packed = {}
 
-    def _subject(self, keys, marks):
-        """Return the mark that all decided members share, or None, and the comment that they share."""
-        decided = [key for key in keys if key in marks]
-        causes = {(marks[key], self.model.decisions[key].get("mark")) for key in decided}
-        comments = {self.model.decisions[key].get("comment") for key in decided}
-        mark = marks[decided[0]] if len(causes) == 1 else None
-        return mark, comments.pop() if len(comments) == 1 else None
+    def _pages(self, assignment):
+        """Return the text of each page in an assignment's zip, by the learners who get it."""
+        path = self.out / f"feedback_{assignment}.zip"
+        pages = {}
+        if path.exists():
+            with zipfile.ZipFile(path) as archive:
+                for name in archive.namelist():
+                    pages[self.site.recipients(name, assignment)] = html.unescape(archive.read(name).decode())
+        return pages
 
-    def note(self, marks):
-        """Remember the pages that any run has packed."""
+    def _subject(self, names, assignment, marks):
+        """Return what a page must say. An excused member has no mark to share, but reads the comments."""
+        decisions = {name: self.model.decisions[name, assignment] for name in names if self.model.work((name, assignment))}
+        comments = {decided.get("comment") for decided in decisions.values()}
+        outcomes = set()
+        for name, decided in decisions.items():
+            if (name, assignment) in marks:
+                outcomes.add((marks[name, assignment], decided.get("points"), decided.get("mark")))
+        mark = outcomes.pop()[0] if len(outcomes) == 1 else None
+        return Subject(mark, comments.pop() if len(comments) == 1 else None)
+
+    def note(self, marks, gradebook):
+        """Remember the pages of an export."""
         for assignment in MAXIMA:
-            for names, page in pages_in(self.out / f"feedback_{assignment}.zip", self.site, assignment).items():
-                keys = [(name, assignment) for name in names]
-                self.packed[names, assignment] = (page, self._subject(keys, marks))
+            for names, page in self._pages(assignment).items():
+                earlier = self.packed.get((names, assignment))
+                if not earlier or earlier.page != page or not earlier.gradebook:
+                    self.packed[names, assignment] = Packed(page, self._subject(names, assignment, marks), gradebook)
 
-    def check(self, values, marks, waiting, doubtful, packs_all):
+    def check(self, gradebook, marks, waiting, doubtful, packs_all):
         """Judge the zips of an export against a fresh gradebook, after `Deliveries.record`."""
-        for assignment in MAXIMA.keys() & {assignment for _, assignment in values}:
-            pages = pages_in(self.out / f"feedback_{assignment}.zip", self.site, assignment)
+        for assignment in MAXIMA.keys() & {assignment for _, assignment in gradebook.values}:
+            pages = self._pages(assignment)
             for names in dict.fromkeys(authors(name, assignment) for name in NAMES):
                 keys = [(name, assignment) for name in names if (name, assignment) in marks]
                 page = pages.get(names)
                 case = f"the feedback of {names} for {assignment}"
-                is_listed = (names[0], assignment) in values
-                if not is_listed or set(keys) <= waiting:
+                if (names[0], assignment) not in gradebook.values or set(keys) <= waiting:
                     assert page is None, f"{case} has no exported mark"
                     continue
-                mark, comment = self._subject(keys, marks)
+                subject = self._subject(names, assignment, marks)
                 if page:
-                    self._check_text(page, keys, mark, comment, case)
+                    _check_text(page, subject, case)
                 is_in_lms = any(not file.is_emailed for key in keys for file in self.model.work(key))
                 if not is_in_lms or not (waiting | doubtful).isdisjoint(keys):
                     continue
-                earlier_page, subject = self.packed.get((names, assignment), (None, None))
-                delivered = [self.deliveries.rows[key].delivered == marks[key] for key in keys]
-                is_news = subject is None or (mark is not None and subject != (mark, comment))
+                earlier = self.packed.get((names, assignment))
+                delivered = [self.deliveries.rows[key].was_delivered(marks[key]) for key in keys]
+                is_news = not earlier or (subject.mark is not None and earlier.subject != subject)
                 if packs_all or is_news or not any(delivered):
                     assert page, f"{case} is missing"
-                elif self.site.name == "Canvas" and all(delivered):
-                    assert page is None or page != earlier_page, f"{case} is packed again"
+                elif self.site.name == "Canvas" and earlier.gradebook not in (None, gradebook.text):
+                    # With the same gradebook, the instructor may be repeating an export that they have not used yet.
+                    is_settled = all(self.deliveries.rows[key].delivered == marks[key] for key in keys)
+                    assert not is_settled or page != earlier.page, f"{case} is packed again"
 
-    def _check_text(self, page, keys, mark, comment, case):
-        if mark is not None:
-            stated = re.search(r"<h1>.*?: ([\d.]+) of", page)[1]
-            assert float(stated) == mark, f"{case} says {stated}, and not {mark}"
-        # A group's page goes to every member, so it has no comment that is for only one of them.
-        assert set(re.findall(r"Remark \d+\.", page)) <= {comment}, f"{case} has a comment that is not for all"
-        assert not comment or comment in page, f"{case} lacks {comment}"
+
+def _check_text(page, subject, case):
+    if subject.mark is not None:
+        stated = re.search(r"<h1>.*?: ([\d.]+) of", page)[1]
+        assert float(stated) == subject.mark, f"{case} says {stated}, and not {subject.mark}"
+    # A group's page goes to every member, so it has no comment that is for only one of them.
+    assert set(re.findall(r"Remark \d+\.", page)) <= {subject.comment}, f"{case} has a comment that is not for all"
+    assert not subject.comment or subject.comment in page, f"{case} lacks {subject.comment}"

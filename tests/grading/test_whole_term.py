@@ -139,7 +139,6 @@ class Term:
         seen = self.command.run(*flags, **options)
         self.check_run(seen, changed)
         assert not seen.new_files
-        self.feedback.note(self.marks)
         rows = self.deliveries.rows
         missing = [
             key for key, mark in self.marks.items() if key[0] in self.model.listed and not rows[key].was_delivered(mark)
@@ -370,8 +369,8 @@ class Term:
         repeats = on_page or has_flag or not self.is_canvas
         waiting, doubtful = self.deliveries.check(gradebook.values, self.marks, seen, written, repeats)
         self.deliveries.record(gradebook.values, self.marks, seen.choices, written, is_fresh=True)
-        self.feedback.check(gradebook.values, self.marks, waiting, doubtful, packs_all=has_flag)
-        self.feedback.note(self.marks)
+        self.feedback.check(gradebook, self.marks, waiting, doubtful, packs_all=has_flag)
+        self.feedback.note(self.marks, gradebook.text)
         if waiting or seen.results.open:
             assert seen.results.needs_review and seen.status != 0, waiting
         elif not doubtful:
@@ -421,7 +420,7 @@ class Term:
         seen = self.command.run(listed=old.text)
         self.check_run(seen, shown=old.values)
         self.deliveries.record(old.values, self.marks, {}, self._written(seen), is_fresh=False)
-        self.feedback.note(self.marks)
+        self.feedback.note(self.marks, None)
         before = {one: self.site.value(one) for one in KEYS}
         for name in seen.new_files:
             self.site.take(self.out / name)
@@ -445,6 +444,7 @@ class Term:
         for one, mark in self.marks.items():
             self.deliveries.rows[one].perhaps_written.add(mark)
         self.run()
+        self.feedback.note(self.marks, None)
         self.round_trip(key[1], wishes={key: "replace"})
 
     def refuse(self, key):
