@@ -75,6 +75,14 @@ class ClassLists:
         """The latest class list. It is empty if the term has none."""
         return self[self.name]
 
+    @property
+    def canvas(self) -> roster.Roster | None:
+        """The latest gradebook from Canvas, unless a worksheet from Moodle has followed it."""
+        for name in (self.name, *reversed(self.history)):
+            if self[name].is_canvas or self[name].worksheet:
+                return self[name] if self[name].is_canvas else None
+        return None
+
     def groups(self, download: Download) -> set[frozenset[str]]:
         """Return the learners in each group that a download was last graded with."""
         last = self.with_groups(download.class_lists[::-1])
