@@ -114,6 +114,10 @@ class Class:
     def marks(self):
         return {key: self.mark(key) for key in KEYS if self.has_mark(key)}
 
+    def basis(self, key):
+        """Return everything that the explanation of a mark depends on."""
+        return self.work(key), dict(self.decisions[key]), self.is_lenient
+
     def has_award(self, key):
         return any(self.decisions[key].get(column) is not None for column in ("points", "mark"))
 

@@ -44,18 +44,20 @@ class Feedback:
         self.packed = {}
 
     def _pages(self, assignment):
-        """Return the text of each page in an assignment's zip, by the learners who get it."""
+        """Return the name and text of each page in an assignment's zip, by the learners who get it."""
         path = self.out / f"feedback_{assignment}.zip"
         pages = {}
         if path.exists():
             with zipfile.ZipFile(path) as archive:
                 for name in archive.namelist():
-                    pages[self.site.recipients(name, assignment)] = html.unescape(archive.read(name).decode())
+                    pages[self.site.recipients(name, assignment)] = name + html.unescape(archive.read(name).decode())
         return pages
 
     def _subject(self, names, assignment, marks):
         """Return what a page must say. An excused member has no mark to share, but reads the comments."""
-        decisions = {name: self.model.decisions[name, assignment] for name in names if self.model.work((name, assignment))}
+        decisions = {
+            name: self.model.decisions[name, assignment] for name in names if self.model.work((name, assignment))
+        }
         comments = {decided.get("comment") for decided in decisions.values()}
         outcomes = set()
         for name, decided in decisions.items():

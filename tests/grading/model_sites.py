@@ -95,6 +95,9 @@ class Canvas(model_lms.Canvas):
             rows.append([name, NAMES.index(name) + 1, name, section, *(values[name, one] for one in self.maxima)])
         return Gradebook(as_csv(rows), values)
 
+    def plain_list(self):
+        return as_csv([["learner", "id"], *([name, number] for number, name in enumerate(NAMES, 1))])
+
     def group_roster(self):
         """Return the table that Canvas offers for a group set. It has no marks."""
         rows = [["name", "canvas_user_id", "login_id", "group_name"]]

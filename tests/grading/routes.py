@@ -44,7 +44,7 @@ class Seen:
 
 
 def _penalties(results):
-    return {(row.person, row.assignment) for row in results.differences if getattr(row, "may_be_penalty", False)}
+    return {(row.person, row.assignment) for row in results.differences if row.may_be_penalty}
 
 
 class Command:
@@ -64,6 +64,12 @@ class Command:
             assignment = TOTAL if heading == "Term total" else heading
             rows |= {(line.split()[0], assignment) for line in table.splitlines()[1:]}
         return Seen(done.results, done.printed, rows, _penalties(done.results), status=done.status)
+
+    def run_with_other_file(self, gradebook):
+        """Pass a gradebook without replacing the file that term.toml names."""
+        path = self.folder / "other.csv"
+        path.write_bytes(gradebook.encode())
+        return self.run("--class", str(path))
 
     def write_line(self, key, decided):
         """Put one key's decisions into changes.csv. An excuse and added points share a cell there."""
@@ -116,7 +122,7 @@ class Forms:
             if wishes.get(key) in offers[key]:
                 form[f"choice-{row.key}"] = choices[key] = wishes[key]
         penalties = _penalties(compared)
-        has_button = form.pop("leave-late", None)
+        has_button = 'name="leave-late"' in page
         if has_button and leaves_late:
             form["leave-late"] = "yes"
             choices = dict.fromkeys(penalties, "leave") | choices

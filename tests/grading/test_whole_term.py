@@ -15,6 +15,7 @@ The LMS applies its own late penalty and its 0 for missing work, and some import
 A failure's captured output lists the steps of its term.
 """
 
+import contextlib
 import itertools
 import random
 
@@ -31,6 +32,7 @@ from tests.grading.routes import Command, Forms
 
 NOTEBOOKS = {HOMEWORK: downloads.FIRST, PROJECT: downloads.SECOND}
 FLAWS = {"right": "", "wrong": "WRONG_ANSWER", "disputed": "DISPUTED"}
+STRANGERS = "Student,ID,SIS Login ID,Section,Lesson 00 (500)\nPoints Possible,,,,5\nzoe,91,zoe,C,\n"
 REPLACE_ALL = dict.fromkeys([*KEYS, *itertools.product(NAMES, [TOTAL])], "replace")
 
 
@@ -42,6 +44,7 @@ class Term:
         marks: Those of the model's marks that are neither excused nor in the queue.
         gradebooks: The earlier downloads.
         tables: The rows of each file for the LMS, as the last run has left it.
+        bases: The `Class.basis` of each key at the time of its last row in such a file.
         project: The files of the project's first download.
     """
 
@@ -63,6 +66,7 @@ class Term:
         self.marks = {}
         self.gradebooks = []
         self.tables = {}
+        self.bases = {}
         self.project = {}
         self.out.mkdir()
         (self.out / "term.toml").write_text(settings.policy())
@@ -117,19 +121,27 @@ class Term:
         for learner in (one for one in seen.results.learners if not one.open):
             assert learner.percent == pytest.approx(totals.get((learner.name, TOTAL)), abs=0.006), learner.name
         assert not seen.results.unresolved
+        if self.settings.lms_deducts and seen.status is not None and seen.results.has_totals:
+            assert f"before {self.site.name}'s late penalties" in seen.text
+        self._check_files(seen, totals, shown or {})
+
+    def _check_files(self, seen, totals, shown):
+        """Check that every table has only right rows, and that none has gone early or silently."""
         before = self.tables
         self.tables = {path.name: self.site.rows(path) for path in self.out.glob(f"{self.site.name.lower()}_*.csv")}
         for name, rows in self.tables.items():
             right = totals if TOTAL in name else self.marks
             assert rows == pytest.approx({key: right.get(key) for key in rows}, abs=0.006), f"{name} is out of date"
         for name in before.keys() - self.tables.keys():
-            assert name in seen.text, f"{name} was deleted silently"
-            is_right = before[name].items() <= self.marks.items()
-            assert (
-                not is_right
-                or not before[name].keys().isdisjoint(shown or ())
-                or any(map(self._is_delivered, before[name]))
-            ), f"{name} was deleted, although the LMS lacks its marks"
+            rows = before[name]
+            assert any(name in line and "deleted" in line for line in seen.text.splitlines()), f"{name} went silently"
+            if not rows.items() <= self.marks.items() or any(map(self._is_delivered, rows)):
+                continue
+            # A row for Moodle also has a comment, and the time of the last change there.
+            is_outdated = not self.is_canvas and any(self.bases[key] != self.model.basis(key) for key in rows)
+            is_compared = not rows.keys().isdisjoint(shown)
+            assert is_outdated or is_compared, f"{name} was deleted, although the LMS lacks its marks"
+        self.bases |= {key: self.model.basis(key) for key in self._written(seen)}
 
     def _is_delivered(self, key):
         return self.deliveries.rows[key].delivered == self.marks[key]
@@ -139,11 +151,12 @@ class Term:
         seen = self.command.run(*flags, **options)
         self.check_run(seen, changed)
         assert not seen.new_files
-        rows = self.deliveries.rows
-        missing = [
-            key for key, mark in self.marks.items() if key[0] in self.model.listed and not rows[key].was_delivered(mark)
-        ]
-        assert seen.results.reminders or not missing, f"nothing recalls {missing}"
+        reminders = " ".join(
+            [*seen.results.reminders, *(one.name for one in seen.results.exports if ".csv" in one.name)]
+        )
+        for key, mark in self.marks.items():
+            if key[0] in self.model.listed and not self.deliveries.rows[key].was_delivered(mark):
+                assert key[1] in reminders, f"nothing recalls {key}"
         return seen
 
     # -------------------------------------------------------------------------------------------- the submissions
@@ -212,15 +225,16 @@ class Term:
     def _pass_group_roster(self, files=None):
         print("pass the group roster")
         self.model.note_list(NAMES, {})
+        is_news = self.settings.groups == "unknown" and not self.model.knows_groups
+        self.model.knows_groups |= is_news
         flags = ("--assignment", PROJECT) if files else ()
-        self.run(*flags, files=files, listed=self.site.group_roster(), changed=KEYS if files else ())
+        self.run(*flags, files=files, listed=self.site.group_roster(), changed=KEYS if files or is_news else ())
+        self.clear_queue()
 
     def name_groups(self, _):
         """Grade the project's first download again, with the list that names the members."""
         if self.settings.groups == "unknown":
-            self.model.knows_groups = True
             self._pass_group_roster(self.project)
-            self.clear_queue()
 
     # -------------------------------------------------------------------------------------------- the decisions
 
@@ -406,7 +420,8 @@ class Term:
         self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
         self.round_trip(key[1], wishes={key: "replace"}, imports=False)
         if self.is_canvas:
-            self._pass_group_roster()
+            self.model.note_list(NAMES, {})
+            self.run(listed=self.site.plain_list())
         else:
             self.run()
 
@@ -452,10 +467,10 @@ class Term:
         self.skip_an_import(key)
         wrong = [(self.out / name).read_bytes().decode() for name in list(self.tables)[:1]]
         if self.is_canvas:
-            wrong.append("Student,ID,SIS Login ID,Section,Lesson 00 (500)\nPoints Possible,,,,5\nzoe,91,zoe,C,\n")
+            wrong.append(STRANGERS)
         for text in wrong:
             with pytest.raises(LearnerError):
-                self.forms.review.compare(text) if self.in_review else self.command.run(listed=text)
+                self.forms.review.compare(text) if self.in_review else self.command.run_with_other_file(text)
         self.run()
 
     def finish(self):
@@ -468,6 +483,16 @@ class Term:
             assert not seen.new_files
             assert not seen.results.unchosen
         assert not self.run().results.reminders
+        if self.is_canvas and not self.in_review:
+            self._overwrite_the_gradebook()
+
+    def _overwrite_the_gradebook(self):
+        """Save another course's gradebook under the stored class list's name. No later command may take it."""
+        self.round_trip(HOMEWORK, on_page=False)
+        with pytest.raises(LearnerError):
+            self.command.run(listed=STRANGERS)
+        with contextlib.suppress(LearnerError):
+            self.run()
 
 
 SETTINGS = [
