@@ -67,6 +67,8 @@ class Choice:
                 do="if learners should get the new version, name the file with --include; otherwise move it away, or "
                 f"withdraw all included files with --include {NONE}",
             )
+        # Learners can read the record, so it must not name a file that waits for its assignment to open.
+        digests = {name: digest for name, digest in digests.items() if name in files}
         return {FILE: json.dumps(digests, indent=1).encode() + b"\n"}
 
 

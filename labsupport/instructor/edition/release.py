@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import datetime
 import pathlib
 import sys
 from collections.abc import Callable, Mapping
@@ -23,6 +24,7 @@ from labsupport.instructor.edition import (
     handout,
     inclusion,
     missing,
+    opening,
     planning,
     selection,
     structure,
@@ -71,7 +73,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
     """Run ``release``: generate lessons/ from solutions/. ``--for-learners DIR`` also builds the learners' edition.
 
     With ``--check``, only report the outdated files, and return 1 if there are any. `with_solutions` adds to the
-    edition's term the solutions that it hands out.
+    edition's term its dates, and the solutions that it hands out.
     """
     checks = catalogue.extra_checks()
     if checks and args.for_learners and not SOLUTIONS.is_dir():
@@ -108,6 +110,7 @@ def main(args: argparse.Namespace, with_solutions: Callable[[term.Term], term.Te
                 print(line)
     else:
         _apply(changes, root)
+        _report_mentions()
     if not changes:
         print(f"{_shown(root / 'lessons', root)}/ is up to date")
     if args.for_learners:
@@ -185,9 +188,14 @@ def _apply(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> No
     edits.remember(root, [edition_files.GLOSSARY, *locations.notebooks_in(root / "solutions")])
     for exercise_id in sorted(omissions.read(root).deleted - deleted_before):
         print(f"exercise {exercise_id} was deleted, so it no longer counts, even in work that is already graded")
+
+
+def _report_mentions() -> None:
+    """Name the cells that refer to a deleted exercise, for as long as they do."""
+    for exercise_id in sorted(omissions.read(ROOT).deleted):
         solved = SOLUTIONS / f"{catalogue.lesson(exercise_id.partition('.')[0]).notebook}.ipynb"
-        for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)):
-            print(f"  {conversion.describe(cell)} still refers to it")
+        for cell in structure.mentions(exercise_id, conversion.shared_cells(solved)) if solved.is_file() else ():
+            print(f"in {solved.name}, {conversion.describe(cell)} still refers to the deleted exercise {exercise_id}")
 
 
 def _report_obstacles(changes: Mapping[pathlib.Path, str | None], root: pathlib.Path) -> None:
@@ -225,20 +233,24 @@ def _write_edition(
     lessons, plan = term.read(term_file) if term_file else ([], term.of_edition(folder))
     if with_solutions:
         plan = with_solutions(plan)
-    if wanted is not None or not term_file:
-        lessons += catalogue.chosen_lessons(wanted)
+    named = catalogue.chosen_lessons(wanted) if wanted is not None or not term_file else []
     earlier = edition_files.read_manifest(folder)
+    now = datetime.datetime.now(datetime.timezone.utc)
+    lessons = opening.released([*lessons, *named], named, plan, earlier, now)
     files = edition.write(folder, lessons, plan, choice)
     print(f"wrote {len(files)} files to {folder} and {folder}.zip")
     if wanted is not None or term_file:
         given = [lesson.number for lesson in catalogue.lessons() if edition.file_of(lesson) in files]
         kind = f"{'the tour, and then ' * route.leads_with_tour(folder)}lesson{'s' * (len(given) > 1)}"
         print(f"the edition has {kind} {', '.join(given)}" if given else "the edition has only the tour")
-    if earlier and (absent := [one.number for one in catalogue.lessons() if edition.file_of(one) not in files]):
+    for line in opening.summary(plan, files, now):
+        print(line)
+    others = [one for one in catalogue.lessons() if not any(each.exercises_in(one) for each in plan.assignments)]
+    if earlier and (absent := [one.number for one in others if edition.file_of(one) not in files]):
         print(f"it leaves out {', '.join(absent)}; to add a lesson, name it with --lessons or in your term")
     if practice := omissions.read(folder).unassigned:
         print(f"these exercises are labeled as not assigned: {', '.join(sorted(practice))}")
-    for line in selection.report(Shelf(ROOT, root), files, remedy="add --include PATH"):
+    for line in selection.report(Shelf(ROOT, root), files, remedy="add --include PATH", included=choice.names):
         print(line)
     if choice.inherited and choice.remembered:
         for names in selection.by_folder(choice.remembered):
