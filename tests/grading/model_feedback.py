@@ -21,10 +21,12 @@ class Packed(NamedTuple):
     """A page that an export has packed.
 
     Attributes:
+        bases: The `Class.basis` of each learner. A page may return after a change that it does not show.
         gradebook: The text of the gradebook that it was first packed with, or None after an irregular export.
     """
 
     page: str
+    bases: list
     subject: Subject
     gradebook: str | None
 
@@ -66,13 +68,18 @@ class Feedback:
         mark = outcomes.pop()[0] if len(outcomes) == 1 else None
         return Subject(mark, comments.pop() if len(comments) == 1 else None)
 
+    def _bases(self, names, assignment):
+        return [self.model.basis((name, assignment)) for name in names]
+
     def note(self, marks, gradebook):
         """Remember the pages of an export."""
         for assignment in MAXIMA:
             for names, page in self._pages(assignment).items():
                 earlier = self.packed.get((names, assignment))
-                if not earlier or earlier.page != page or not earlier.gradebook:
-                    self.packed[names, assignment] = Packed(page, self._subject(names, assignment, marks), gradebook)
+                bases = self._bases(names, assignment)
+                if not earlier or (earlier.page, earlier.bases) != (page, bases) or not earlier.gradebook:
+                    subject = self._subject(names, assignment, marks)
+                    self.packed[names, assignment] = Packed(page, bases, subject, gradebook)
 
     def check(self, gradebook, marks, waiting, doubtful, packs_all):
         """Judge the zips of an export against a fresh gradebook, after `Deliveries.record`."""
@@ -99,7 +106,8 @@ class Feedback:
                 elif self.site.name == "Canvas" and earlier.gradebook not in (None, gradebook.text):
                     # With the same gradebook, the instructor may be repeating an export that they have not used yet.
                     is_settled = all(self.deliveries.rows[key].delivered == marks[key] for key in keys)
-                    assert not is_settled or page != earlier.page, f"{case} is packed again"
+                    is_same = (page, self._bases(names, assignment)) == (earlier.page, earlier.bases)
+                    assert not (is_settled and is_same), f"{case} is packed again"
 
 
 def _check_text(page, subject, case):

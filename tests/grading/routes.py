@@ -100,11 +100,6 @@ class Forms:
         typed = {field: "on" * value if isinstance(value, bool) else as_text(value) for field, value in cells.items()}
         self.review.decide(key[0], typed, key[1])
 
-    def mark_answers(self, keys, exercise, mark):
-        for name, assignment in keys:
-            [field] = [one for one in self.review.form(name, assignment) if one.startswith(f"mark-{exercise}")]
-            self.review.decide(name, {field: as_text(mark)}, assignment)
-
     def export(self, gradebook, wishes, leaves_late):
         """Choose a gradebook, make each of the choices in `wishes` that the page offers, and write the files."""
         page = self.review.compare(gradebook)

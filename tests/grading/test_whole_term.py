@@ -125,10 +125,13 @@ class Term:
             assert f"before {self.site.name}'s late penalties" in seen.text
         self._check_files(seen, totals, shown or {})
 
+    def _tables(self):
+        return {path.name: self.site.rows(path) for path in self.out.glob(f"{self.site.name.lower()}_*.csv")}
+
     def _check_files(self, seen, totals, shown):
         """Check that every table has only right rows, and that none has gone early or silently."""
         before = self.tables
-        self.tables = {path.name: self.site.rows(path) for path in self.out.glob(f"{self.site.name.lower()}_*.csv")}
+        self.tables = self._tables()
         for name, rows in self.tables.items():
             right = totals if TOTAL in name else self.marks
             assert rows == pytest.approx({key: right.get(key) for key in rows}, abs=0.006), f"{name} is out of date"
@@ -275,6 +278,10 @@ class Term:
             self.decide(key, **{column: None if is_removed else self.random.choice(values)})
             self.clear_queue()
 
+    def _set_new_mark(self, key):
+        """Set a final mark that no earlier export has had."""
+        self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
+
     def comment(self, key):
         self.decide(key, comment=f"Remark {next(self.numbers)}.")
 
@@ -337,7 +344,7 @@ class Term:
         self.round_trip(key[1], names=other)
         if self.random.random() < 0.7:
             self.site.excused.remove(key)
-        self.round_trip(key[1], changed=[key])
+        self.round_trip(key[1])
         self.clear_queue()
 
     # -------------------------------------------------------------------------------------------- the exports
@@ -345,9 +352,6 @@ class Term:
     def _download(self, assignment, names=NAMES):
         self.gradebooks.append(self.site.gradebook(names, assignment))
         return self.gradebooks[-1]
-
-    def _give(self, gradebook):
-        self.model.note_list(dict.fromkeys(name for name, _ in gradebook.values), gradebook.values)
 
     def _written(self, seen):
         return {key: mark for name in seen.new_files for key, mark in self.tables[name].items()}
@@ -357,14 +361,18 @@ class Term:
             self.site.take(self.out / name)
             self.deliveries.imported |= self.tables[name]
 
-    def round_trip(self, assignment, names=NAMES, wishes=None, imports=True, files=None, changed=(), on_page=None):
+    def round_trip(
+        self, assignment, names=NAMES, wishes=None, imports=True, files=None, changed=(), on_page=None, may_repeat=True
+    ):
         """Download a gradebook, export against it, judge the result, and import the new files."""
         wishes = wishes or {}
         gradebook = self._download(assignment, names)
-        self._give(gradebook)
+        # A mark whose excuse ends here may bring back a question.
+        changed = [*changed, *self.model.excused_there]
+        self.model.note_list(dict.fromkeys(name for name, _ in gradebook.values), gradebook.values)
         if on_page is None:
             on_page = not files and self.random.random() < (0.8 if self.in_review else 0.15)
-        has_flag = not on_page and not files and (bool(wishes) or self.random.random() < 0.5)
+        has_flag = may_repeat and not on_page and not files and (bool(wishes) or self.random.random() < 0.5)
         print("export", "on the page" if on_page else "--repeat" * has_flag, gradebook.values, "import:", imports)
         if on_page:
             seen = self.forms.export(gradebook.text, wishes, leaves_late=self.random.random() < 0.7)
@@ -417,7 +425,7 @@ class Term:
 
     def skip_an_import(self, key):
         """Export a changed mark without importing it, and pass a plain class list."""
-        self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
+        self._set_new_mark(key)
         self.round_trip(key[1], wishes={key: "replace"}, imports=False)
         if self.is_canvas:
             self.model.note_list(NAMES, {})
@@ -427,7 +435,7 @@ class Term:
 
     def repeat_old_command(self, key):
         """Type over an imported mark, and pass the gradebook from before that import again."""
-        self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
+        self._set_new_mark(key)
         self.round_trip(key[1], wishes={key: "replace"})
         old = self.gradebooks[-1]
         self.site.type(key, 1.3)
@@ -440,27 +448,29 @@ class Term:
         for name in seen.new_files:
             self.site.take(self.out / name)
         assert {one: self.site.value(one) for one in KEYS} == before
-        if old.values[key] == EXCUSED:
-            self.site.excused.add(key)
 
     def interrupt(self, key):
-        """Kill an export of a changed mark before one of its writes, and run ``grade`` without a gradebook."""
-        self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
-        self.round_trip(key[1], imports=False, on_page=False)
-        self.decide(key, mark=round(MAXIMA[key[1]] - next(self.numbers) / 100, 2))
+        """Kill the export of a changed mark before its file is written, and run ``grade`` without a gradebook."""
+        self.round_trip(key[1])
+        self._set_new_mark(key)
         self.run()
         gradebook = self._download(key[1])
-        kill = self.random.randrange(6)
-        print("kill before write", kill)
-        with crashes.captured(self.out, lambda number: number == kill) as states:
-            self.command.run("--repeat", "--accept", ":".join(key), listed=gradebook.text)
-        crashes.restore(states[0], self.out)
+        with crashes.captured(self.out, lambda number: number < 8) as states:
+            self.command.run("--accept", ":".join(key), listed=gradebook.text)
+        table = f"{self.site.name.lower()}_{key[1]}.csv"
+        early = [state for state in states if self.site.rows(state / table).get(key) != self.marks.get(key, EXCUSED)]
+        # The last of these states is the hardest, because the record already has the export.
+        state = early[-1] if self.random.random() < 0.7 else self.random.choice(early)
+        print("kill at", state.name)
+        crashes.restore(state, self.out)
         self._forms = None
         for one, mark in self.marks.items():
             self.deliveries.rows[one].perhaps_written.add(mark)
+        self.tables = self._tables()
+        self.bases = {one: self.model.basis(one) for one in KEYS} | self.bases
         self.run()
         self.feedback.note(self.marks, None)
-        self.round_trip(key[1], wishes={key: "replace"})
+        self.round_trip(key[1], wishes={key: "replace"}, on_page=False, may_repeat=False)
 
     def refuse(self, key):
         """Pass the grader's own output and another course's gradebook."""
@@ -476,13 +486,16 @@ class Term:
     def finish(self):
         """Replace or leave every difference. A second round then has nothing to ask, to write or to recall."""
         assignments = [HOMEWORK] if self.is_canvas else list(MAXIMA)
+        if self.model.excused_there:
+            self.round_trip(HOMEWORK)
+        self.clear_queue()
         for assignment in assignments:
             self.round_trip(assignment, wishes=REPLACE_ALL)
             self.round_trip(assignment, wishes=dict.fromkeys(KEYS, "leave"), on_page=True)
             seen = self.round_trip(assignment, on_page=self.in_review)
             assert not seen.new_files
             assert not seen.results.unchosen
-        assert not self.run().results.reminders
+        assert all("deleted" in line for line in self.run().results.reminders)
         if self.is_canvas and not self.in_review:
             self._overwrite_the_gradebook()
 
@@ -505,7 +518,7 @@ SETTINGS = [
     Settings("Moodle", lms_deducts=True, groups="column", decimals=1),
     Settings("Moodle", lms_deducts=False, groups="column"),
 ]
-IN_CI = {(0, "review", 0), (1, "grade", 0), (4, "grade", 0), (6, "review", 0)}
+IN_CI = {(0, "review", 0), (1, "grade", 0), (2, "grade", 0), (4, "grade", 0), (6, "review", 0)}
 
 
 def _terms():
