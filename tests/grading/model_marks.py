@@ -147,7 +147,7 @@ class Record:
         return [answer for answer in dict.fromkeys(written) if not answer.text and answer not in self.marks]
 
     def _must_ask_about_blank(self):
-        """Return whether each version that may count for some lesson has such a blank, in a mark that is not yet out."""
+        """Return whether every best version of some lesson has such a blank, and the mark was never exported."""
         if self.awards or not self.is_mark_known or self.mark in self.exported:
             return False
         for versions in filter(None, map(self.of_lesson, LESSONS)):
