@@ -52,7 +52,9 @@ class Feedback:
         if path.exists():
             with zipfile.ZipFile(path) as archive:
                 for name in archive.namelist():
-                    pages[self.site.recipients(name, assignment)] = name + html.unescape(archive.read(name).decode())
+                    names = self.site.recipients(name, assignment)
+                    assert names not in pages, f"{names} get two pages for {assignment}"
+                    pages[names] = name + html.unescape(archive.read(name).decode())
         return pages
 
     def _subject(self, names, assignment, marks):
@@ -78,7 +80,7 @@ class Feedback:
                 earlier = self.packed.get((names, assignment))
                 bases = self._bases(names, assignment)
                 if not earlier or (earlier.page, earlier.bases) != (page, bases) or not earlier.gradebook:
-                    subject = self._subject(names, assignment, marks)
+                    subject = self._subject(names, assignment, marks)._replace(mark=_stated_mark(page))
                     self.packed[names, assignment] = Packed(page, bases, subject, gradebook)
 
     def check(self, gradebook, marks, waiting, doubtful, packs_all):
@@ -110,10 +112,13 @@ class Feedback:
                     assert not (is_settled and is_same), f"{case} is packed again"
 
 
+def _stated_mark(page):
+    return float(re.search(r"<h1>.*?: ([\d.]+) of", page)[1])
+
+
 def _check_text(page, subject, case):
     if subject.mark is not None:
-        stated = re.search(r"<h1>.*?: ([\d.]+) of", page)[1]
-        assert float(stated) == subject.mark, f"{case} says {stated}, and not {subject.mark}"
+        assert _stated_mark(page) == subject.mark, case
     # A group's page goes to every member, so it has no comment that is for only one of them.
     assert set(re.findall(r"Remark \d+\.", page)) <= {subject.comment}, f"{case} has a comment that is not for all"
     assert not subject.comment or subject.comment in page, f"{case} lacks {subject.comment}"

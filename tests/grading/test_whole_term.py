@@ -149,10 +149,10 @@ class Term:
     def _is_delivered(self, key):
         return self.deliveries.rows[key].delivered == self.marks[key]
 
-    def run(self, *flags, changed=(), **options):
+    def run(self, *flags, changed=(), shown=None, **options):
         """Run ``grade`` without a gradebook."""
         seen = self.command.run(*flags, **options)
-        self.check_run(seen, changed)
+        self.check_run(seen, changed, shown)
         assert not seen.new_files
         reminders = " ".join(
             [*seen.results.reminders, *(one.name for one in seen.results.exports if ".csv" in one.name)]
@@ -466,9 +466,11 @@ class Term:
         self._forms = None
         for one, mark in self.marks.items():
             self.deliveries.rows[one].perhaps_written.add(mark)
+            if self.deliveries.shows(gradebook.values.get(one), mark):
+                self.deliveries.rows[one].ever_delivered.add(mark)
         self.tables = self._tables()
         self.bases = {one: self.model.basis(one) for one in KEYS} | self.bases
-        self.run()
+        self.run(shown=gradebook.values)  # The killed run may have stored its gradebook.
         self.feedback.note(self.marks, None)
         self.round_trip(key[1], wishes={key: "replace"}, on_page=False, may_repeat=False)
 
