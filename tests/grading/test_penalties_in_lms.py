@@ -153,3 +153,23 @@ def test_moodles_values_are_compared_at_the_worksheets_precision(maximum, shown,
     grade(files, lines="bob,00,0.38", listed=sheet.format("", maximum))
     [row] = grade(lines=f"bob,00,{added}", listed=sheet.format(shown, maximum)).results.differences
     assert ("written" if row.is_written else "waits" if row.is_unchosen else "same") == outcome
+
+
+@pytest.mark.parametrize("is_blanket", [False, True])
+def test_a_repeated_command_replaces_a_value_only_once(is_blanket, grade, out):
+    lms = canvas(["bob"])
+    lms.edit("bob", 1)
+    old = lms.download()
+    flags = [] if is_blanket else ["--accept", "bob"]
+    policy = f"accept_changes = {str(is_blanket).lower()}"
+    assert grade({lms.submit("bob"): RIGHT}, *flags, policy=policy, listed=old).canvas() == {"1": "5.00"}
+    lms.upload(out)
+    grade(listed=lms.download())
+    done = grade(None, *flags, listed=old)
+    assert not done.canvas() and "--accept needs --repeat" in done.printed
+    assert grade(None, *flags, "--repeat", listed=old).canvas() == {"1": "5.00"}
+
+
+def test_a_policy_does_not_write_a_replaced_penalty_again_and_again(lms, grade, out):
+    grade(None, "--accept", "bob", policy=f"{DEDUCTS}\naccept_changes = true", listed=lms.download())
+    assert not any(row.is_written for row in Review(out).export(lms.download()).differences)

@@ -5,12 +5,13 @@ from __future__ import annotations
 import collections
 import dataclasses
 import functools
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
 from labsupport.files import write_atomically
 from labsupport.instructor.grading.intake.lms_names import System
+from labsupport.instructor.grading.intake.submissions import HandIn
 from labsupport.instructor.grading.reports import canvas, feedback, group_feedback, moodle, tables
 from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
@@ -75,7 +76,7 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     if any(file.system is System.CANVAS for file in files):
         advice = f"Upload it ({len(own.learners)} in all) with Re-Upload Submissions, and only once."
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
-    readers = {learner.name for members in _readers(results, lesson) for learner, _ in members}
+    readers = {learner.name for _, members in _readers(results, lesson) for learner, _ in members}
     if without := [learner.name for learner, _ in papers if learner.name not in readers]:
         advice += f" It has no file for work that came in another way, so send these pages yourself: {some(without)}."
     if any(file.is_shared and file.system is System.CANVAS for _, paper in papers for file in paper.files):
@@ -89,30 +90,38 @@ def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[s
     The LMS shows a group's file to all its members, so it has only the instructor's changes that they share.
     """
     learners = []
-    for members in _readers(results, lesson):
+    for answered, members in _readers(results, lesson):
         exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
         if exported:
             page = group_feedback.shared(exported, [paper for _, paper in members])
-            if not any(file.reply for file in page.files):  # Only the submitter's files have the name for the reply.
-                page = dataclasses.replace(page, files=members[0][1].files)
+            if page.files[0] != answered:  # The feedback file is named after the first one.
+                page = dataclasses.replace(page, files=(answered, *page.files))
             name = "; ".join(learner.name for learner, _ in members)
             learners.append(Learner(name, "", (page,)))
     return dataclasses.replace(results, learners=tuple(learners))
 
 
-def _readers(results: Results, lesson: Lesson) -> list[list[tuple[Learner, Paper]]]:
-    """Return the learners who can read each feedback file, starting with one whom the file's name addresses."""
-    by_reply: dict[str, list[tuple[Learner, Paper]]] = collections.defaultdict(list)
-    canvas_replies = {}
-    others = []
-    for learner, paper in results.papers(lesson):
-        if reply := next((file.reply for file in paper.files if file.reply), ""):
-            by_reply[reply].append((learner, paper))
-            canvas_replies |= {file.id: reply for file in paper.files if file.reply and file.system is System.CANVAS}
-        else:
-            others.append((learner, paper))
-    # Canvas names a group's file after one member, but shows the reply to all of them.
-    for learner, paper in others:
-        for reply in {canvas_replies[file.id] for file in paper.files if file.id in canvas_replies}:
-            by_reply[reply].append((learner, paper))
-    return list(by_reply.values())
+def _readers(results: Results, lesson: Lesson) -> list[tuple[HandIn, list[tuple[Learner, Paper]]]]:
+    """Return each submitted file that gets a reply, with the learners who can read that reply."""
+    papers = results.papers(lesson)
+    # Canvas names a group's file after one member, and only that member's copy of it may have the name for a reply.
+    in_canvas = {file.id: file for _, paper in papers for file in paper.files if file.reply and file.canvas_file_id}
+    answered: dict[str, HandIn] = {}
+    readers: dict[str, dict[str, tuple[Learner, Paper]]] = collections.defaultdict(dict)
+    for learner, paper in papers:
+        if own := next((file for file in paper.files if file.reply), None):
+            file = _latest_attempt(own, paper, in_canvas)
+            answered[file.reply] = file
+            readers[file.reply][learner.name] = learner, paper
+    for learner, paper in papers:
+        for file in paper.files:
+            if file.id in in_canvas and in_canvas[file.id].reply in answered:
+                readers[in_canvas[file.id].reply][learner.name] = learner, paper
+    return [(file, list(readers[reply].values())) for reply, file in answered.items()]
+
+
+def _latest_attempt(own: HandIn, paper: Paper, in_canvas: Mapping[str, HandIn]) -> HandIn:
+    """Return `own`, or a later file that the learner's group has submitted under the same ID in Canvas."""
+    shared = [in_canvas[file.id] for file in paper.files if file.is_shared and file.id in in_canvas]
+    attempts = [file for file in shared if file.lms and own.lms and file.lms.id == own.lms.id]
+    return max([own, *attempts], key=lambda file: file.canvas_file_id)

@@ -34,6 +34,7 @@ LEAVE = "leave"
 FIRST_MARK = "first mark"
 EDITED = "typed or computed there since the last export"
 PENALTY = "submitted late, so this may be Canvas's penalty"
+REPLACED_BEFORE = "an earlier file had this mark, so --accept needs --repeat"
 LATE_ATTEMPT = "Canvas deducts for the late attempt, also from the points that were earned on time"
 
 
@@ -71,6 +72,8 @@ def choose(ledger: Ledger, imports: Sequence[Import], consent: Consent) -> None:
             row.status = Status.LEFT
             row.may_be_penalty = False
         row.is_written = _is_written(row, known, consent, is_fresh)
+        if row.is_unchosen and not is_fresh and _was_replaced(row, known):
+            row.why = "; ".join(filter(None, [row.why, REPLACED_BEFORE]))
         if row.paper and row.is_unchosen:
             held.add(row.learner)
         elif not row.paper and row.learner in held:
@@ -220,7 +223,14 @@ def _is_written(row: Difference, known: Row, consent: Consent, is_fresh: bool) -
         return is_fresh
     if row.status is Status.SAME:
         return row.needs_comment
-    return row.status is Status.NEW or _is_chosen(row, known, consent)
+    if row.status is Status.NEW:
+        return True
+    return _is_chosen(row, known, consent) and (is_fresh or not _was_replaced(row, known))
+
+
+def _was_replaced(row: Difference, known: Row) -> bool:
+    """Return whether an earlier file has replaced this value with this mark, so the gradebook may be old."""
+    return known.exported[-1:] == (score_of(row),) and is_unchanged(row, known.lms_text)
 
 
 def _is_chosen(row: Difference, known: Row, consent: Consent) -> bool:
@@ -231,7 +241,8 @@ def _is_chosen(row: Difference, known: Row, consent: Consent) -> bool:
         return consent.accepted.includes(row.learner, ALL)
     if paper.change.accepted == row.points != known.accepted and known.exported[-1:] != (score_of(row),):
         return True
-    if row.may_be_penalty:  # Under ``accept_changes``, every export would write it again.
+    # Canvas deducts after each import, so ``accept_changes`` would have every export write the mark again.
+    if row.may_be_penalty or (row.is_late_in_canvas and _was_replaced(row, known)):
         return consent.accepted.names(row.learner, row.assignment)
     # A mark that was typed for a learner without a submission is usually for work that came in another way.
     if row.status is Status.TYPED and not paper.change and (paper.is_stray or not paper.has_work):

@@ -102,8 +102,6 @@ def _with_marks(known: Row, rows: Sequence[Difference], gradebook: str) -> Row:
             known = records.replace(known, causes=())
         elif row.is_written:
             known = records.replace(known, lms_text=row.shown, written_with=gradebook)
-    if all(row.status is Status.SAME for row in rows):
-        known = records.replace(known, lms_text="")
     if all(row.is_delivered for row in rows):
         known = records.replace(known, written_with="")
     return records.replace(known, is_unchosen=any(row.is_unchosen for row in rows))
