@@ -4,12 +4,13 @@ No search is needed, because the offsets give the order. Each response to a send
 value is stored at an offset of a key. Together, the observations must describe one log per key, with one value per
 offset and one offset per value.
 
-- Offsets may have gaps, so a poll has skipped an offset only if that offset was observed.
+- Offsets may have gaps, so a poll has skipped an offset only if that offset was observed. If its message was
+  sent only after the poll, the fault is the send's: it has *filled a gap* that the consumer had already passed.
 - An acknowledged message that was never polled is an anomaly only if a poll got past its offset or reached the end of
   the log.
 - A send without a response may or may not be in the log. A send that failed must not be.
 
-This is modeled on Maelstrom's kafka workload. The anomalies have the names that Jepsen's Kafka checker uses (lost
+This is modeled on Maelstrom's kafka workload. Most anomalies have the names that Jepsen's Kafka checker uses (lost
 write, inconsistent offsets, nonmonotonic poll, poll skip).
 """
 
@@ -60,7 +61,7 @@ def partitioned_log(history: History, final_from: float | None = None) -> Findin
         *_offset_conflicts(observations, log),
         *_unexpected_messages(sends, polled),
         *_lost_messages(unpolled, polled, polls_at_end),
-        *_client_order_violations(history, log),
+        *_client_order_violations(history, _first_sends(observations, sends)),
     ]
     unknown = "" if polled else "No poll completed, so the result is unknown."
     if unpolled and final_from is not None:
@@ -82,6 +83,27 @@ def _messages(operation: Operation) -> Iterator[tuple[str, int, Any]]:
         for key, pairs in (operation.result or {}).items():
             for offset, value in pairs:
                 yield str(key), offset, value
+
+
+def _first_sends(
+    observations: Sequence[Observation], sends: Mapping[tuple[str, Hashable], Operation]
+) -> dict[tuple[str, int], Operation]:
+    """Map each observed key and offset to the earliest send of a message there, or to the poll of one never sent."""
+    origins: dict[tuple[str, int], Operation] = {}
+    for operation, key, offset, value in observations:
+        origin = sends.get((key, canonical(value)), operation)
+        if (key, offset) not in origins or origin.called < origins[key, offset].called:
+            origins[key, offset] = origin
+    return origins
+
+
+def _filled_gap(poll: Operation, polled_offset: int, send: Operation, offset: int) -> Anomaly:
+    """Return the anomaly of a send that was given an offset which an earlier poll had already passed."""
+    summary = (
+        f"{send.value!r} was sent after {poll.client} had polled offset {polled_offset} of {send.key}, but was stored "
+        f"at offset {offset}, which that consumer had already passed."
+    )
+    return Anomaly("filled gap", summary, operations=(poll, send), key=str(send.key))
 
 
 def _offset_conflicts(
@@ -148,28 +170,42 @@ def _lost_messages(
 
     It is a *lost write* if a poll got as far as its offset, and *unseen* if a later poll reached the end of the log.
     """
-    by_offset = sorted(polled, key=lambda observation: observation[2])
-    highest_polled = {key: (offset, value, poll) for poll, key, offset, value in by_offset}
+    descending: dict[str, list[Observation]] = {}
+    for observation in sorted(polled, key=lambda observation: observation[2], reverse=True):
+        descending.setdefault(observation[1], []).append(observation)
     for send in unpolled:
         key = str(send.key)
         offset = send.result
         if type(offset) is not int:
             continue
-        highest_offset, value, poll = highest_polled.get(key, (-1, None, None))
         summary = f"{send.value!r} was acknowledged at offset {offset} of {key} and never polled"
-        if poll is not None and offset <= highest_offset:
-            summary += f", although a poll returned {value!r} at offset {highest_offset}."
+        passing = [observation for observation in descending.get(key, ()) if observation[2] >= offset]
+        # A poll that ended before the send began cannot have returned the message.
+        witnesses = [observation for observation in passing if not observation[0].precedes(send)]
+        if witnesses:
+            poll, _, polled_offset, value = witnesses[0]
+            summary += f", although a poll returned {value!r} at offset {polled_offset}."
             yield Anomaly("lost write", summary, operations=(send, poll), key=key)
+        elif passing:
+            poll, _, polled_offset, _ = passing[0]
+            yield _filled_gap(poll, polled_offset, send, offset)
         elif key in polls_at_end and send.precedes(polls_at_end[key]):
             summary += f", and the final poll by {polls_at_end[key].client} reached the end of the log."
             yield Anomaly("unseen", summary, operations=(send, polls_at_end[key]), key=key)
 
 
-def _client_order_violations(history: History, observed_offsets: Iterable[tuple[str, int]]) -> Iterator[Anomaly]:
-    """Yield an anomaly wherever the offsets of a client's sends or polls do not increase, or its polls skip one."""
+def _is_sent_after(poll: Operation, origin: Operation) -> bool:
+    return origin.kind == "send" and poll.precedes(origin)
+
+
+def _client_order_violations(history: History, origins: Mapping[tuple[str, int], Operation]) -> Iterator[Anomaly]:
+    """Yield an anomaly wherever the offsets of a client's sends or polls do not increase, or its polls skip one.
+
+    `origins` is the result of `_first_sends`.
+    """
     next_offsets = {
         (key, offset): next_offset
-        for (key, offset), (next_key, next_offset) in pairwise(sorted(observed_offsets))
+        for (key, offset), (next_key, next_offset) in pairwise(sorted(origins))
         if key == next_key
     }
     # A stream is one client's sends or polls of one key. This maps it to its latest offset and operation.
@@ -193,8 +229,12 @@ def _client_order_violations(history: History, observed_offsets: Iterable[tuple[
                 )
                 yield Anomaly(f"nonmonotonic {kind}", summary, operations=involved, key=key)
             elif kind == "poll" and expected < offset:
-                summary = (
-                    f"the polls of {client} jumped from offset {previous} of {key} to {offset} and skipped {expected}."
-                )
-                yield Anomaly("poll skip", summary, operations=involved, key=key)
+                skipped = expected
+                while skipped < offset and _is_sent_after(operation, origins[key, skipped]):
+                    skipped = next_offsets[key, skipped]
+                if skipped == offset:  # None of the messages in the gap existed yet.
+                    yield _filled_gap(operation, offset, origins[key, expected], expected)
+                else:
+                    jump = f"jumped from offset {previous} of {key} to {offset} and skipped {skipped}"
+                    yield Anomaly("poll skip", f"the polls of {client} {jump}.", operations=involved, key=key)
             latest[client, kind, key] = offset, operation

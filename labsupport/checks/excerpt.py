@@ -9,7 +9,7 @@ import collections
 import itertools
 from collections.abc import Collection, Sequence
 
-from labsupport.node.spacetime import drawn_rows
+from labsupport.node.spacetime import drawn_rows, omission
 from labsupport.node.trace import Event, Trace
 
 FAULTS = ("crash", "restart", "pause", "resume", "partition", "heal")
@@ -17,35 +17,47 @@ MAX_LINES = 28  # In a longer trace, a line appears at most twice.
 LINES_AT_EACH_END = 28  # The middle is cut only after all repeats have gone.
 FEW = 14  # Results and the check's interventions stay in the middle if there are fewer than this.
 LINES_BEFORE_NAMED = 3  # The last steps of its node explain an event that the verdict names.
-INDENT = " " * 10
+# These events need no notice. They restate a client's messages or the verdict, or only say that a node is running.
+IMPLIED = ("call", "return", "violation", "start", "wake")
 
 
-def excerpt(story: Trace, named: Collection[int], delivered: Collection[int | None]) -> list[str]:
-    """Return the lines of the diagram of `story`, which is a part of a run.
+def excerpt(trace: Trace, selected: Collection[int], named: Collection[int]) -> list[str]:
+    """Return the lines of the diagram of a part of a run, with a notice at each place where events are omitted.
 
     Args:
-        named: The indexes in `story` of the events that the verdict names.
-        delivered: The numbers of the messages that arrived in the whole run.
+        trace: The whole run.
+        selected: The indexes of the events that the check wants to show.
+        named: The indexes of the events that the verdict names, which are always shown.
     """
-    heading, rows = drawn_rows(story.nodes, story.events, delivered)
-    events = [story[index] for index in rows]
+    story = [trace[index] for index in sorted({*selected, *named})]
+    delivered = {event.message for event in trace.of_kind("deliver")}
+    heading, rows = drawn_rows(trace.nodes, story, delivered)
+    kept = _kept([event for event in story if event.index in rows], named)
+    # The line on which a message arrives or is lost stands for its sending too.
+    told = {event.cause for event in story if event.index in kept and event.kind in ("deliver", "lose")}
+    lines = [heading]
+    for is_kept, group in itertools.groupby(trace, key=lambda event: event.index in kept):
+        if is_kept:
+            lines += [rows[event.index] for event in group]
+            continue
+        gap = [event for event in group if event.index not in told]
+        omitted = [event for event in gap if event.kind not in IMPLIED or event.index in rows]
+        if len(omitted) == 1 and omitted[0].index in rows:  # A notice for one line would save nothing.
+            lines.append(rows[omitted[0].index])
+        elif omitted:
+            lines.append(omission(omitted))
+    return "\n".join(lines).splitlines()
+
+
+def _kept(events: Sequence[Event], named: Collection[int]) -> set[int]:
+    """Return the indexes of the events for which the diagram has room."""
     if len(events) <= MAX_LINES:
-        return "\n".join([heading, *rows.values()]).splitlines()
-    essential = {event.index for event in events if event.kind in FAULTS} | set(named)
+        return {event.index for event in events}
+    essential = {event.index for event in events if event.kind in FAULTS or event.index in named}
     distinct = _without_repeats(events, essential, times_shown=2)  # The second of two requests can be the cause.
     if len(distinct) > 2 * LINES_AT_EACH_END:
         distinct = _without_repeats(events, essential, times_shown=1)
-    kept = essential | _most_useful(distinct, named)
-    lines = [heading]
-    for is_kept, found in itertools.groupby(distinct, key=lambda event: event.index in kept):
-        group = list(found)
-        if is_kept or len(group) == 1:
-            lines += [rows[event.index] for event in group]
-        else:
-            lines.append(f"{INDENT}... {len(group)} events are not shown ...")
-    if repeats := len(events) - len(distinct):
-        lines.append(f"{INDENT}... {repeats} events are not shown, because each repeats a line above ...")
-    return "\n".join(lines).splitlines()
+    return essential | _most_useful(distinct, named)
 
 
 def _without_repeats(events: Sequence[Event], essential: Collection[int], times_shown: int) -> list[Event]:
@@ -64,7 +76,7 @@ def _without_repeats(events: Sequence[Event], essential: Collection[int], times_
             arrived.add(event.message)
         if times[line] <= times_shown or is_first_duplicate or event.index in essential:
             distinct.append(event)
-    return distinct if len(events) - len(distinct) > 1 else list(events)  # A notice for one line would save nothing.
+    return distinct
 
 
 def _most_useful(events: Sequence[Event], named: Collection[int]) -> set[int]:

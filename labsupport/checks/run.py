@@ -581,6 +581,7 @@ def _verdict(exercise: Exercise, answer: Answer, run: Run, decided: Decided) -> 
     has_failed = decided.outcome is Outcome.FAIL and not is_unfinished
     if has_failed:
         decided.fields["requirement"] = _broken_requirement(run, decided.fields)
+        decided.fields["requirement_stage"] = exercise._stage_stating(decided.fields["requirement"])
     has_passed = decided.outcome is Outcome.PASS
     if answer.detail and (has_failed or (run.once and has_passed)):
         decided.fields |= _recorded(answer, run, decided.fields, has_passed)

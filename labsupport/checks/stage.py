@@ -492,7 +492,8 @@ class Stage:
         """Return the first truthy result of `condition`, or fail the learner's answer on timeout.
 
         The timeouts are those of `happens`. In the verdict, `what` completes the phrase "waiting for ...". A timeout
-        cites `requirement`, as in `must`.
+        cites `requirement`, as in `must`. If `what` has the words "to return", the verdict also shows the line on which
+        that function stood.
         """
         actor = by or self.worker
         try:
@@ -500,6 +501,7 @@ class Stage:
         except ChildEnded:
             raise ChildEnded(actor, what) from None
         if not value:
+            self._find_overdue_call(actor, what)
             self.must(
                 False,
                 misconception=self.diagnose_timeout(actor),
@@ -511,6 +513,22 @@ class Stage:
             )
         assert value
         return value
+
+    def _find_overdue_call(self, actor: Child, what: str) -> None:
+        """Add to the expired wait the function that should have returned: the one that it awaits, or else a callback.
+
+        Any other function may be meant to block, as a worker does in `start_consuming`.
+        """
+        wait = self.run.scene.expired_wait
+        if wait is None:  # A subclass has its own way to wait.
+            return
+        if " to return" in what:
+            self.run.scene.expired_wait = wait._replace(awaited=what, overdue=actor._stacks().of_call(what))
+        # A callback that receives one message after another does return, although it may be running at this moment.
+        elif not any(
+            event.kind == "deliver" and event.at > wait.ended_at - self.silence_s / 2 for event in self.events
+        ):
+            self.run.scene.expired_wait = wait._replace(overdue=actor._stacks().of_callback)
 
     def within(self, at_most_s: float, condition: Callable[[], T]) -> T | None:
         """Return the first truthy result of `condition`, or None after `at_most_s` seconds of real time.
@@ -707,7 +725,7 @@ class Stage:
             stop = self.wire.stop_at(functools.partial(self._is_match, kind, behind), position)
             child = call()
             self.inputs.tell("fault point", f"{kind} {position} of those that this case holds back in turn")
-            self.until(functools.partial(self.is_held, stop, child), what="the call to finish", by=child)
+            self.until(functools.partial(self.is_held, stop, child), what="the call to return", by=child)
             if not self.reached("a message is held back", stop.reached):
                 stop.release()
                 break

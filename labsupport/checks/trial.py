@@ -681,12 +681,10 @@ class Trial:
 
     def _printed(self, story: Trace, named: Sequence[int]) -> list[str]:
         """Return the lines that show `story`, with the events of the whole trace that have the indexes `named`."""
-        records = self.world.trace.records
-        own = {id(records[index]) for index in named}
-        selected = own | {id(record) for record in story.records}
-        whole = Trace(story.nodes, [record for record in records if id(record) in selected], story.seed)
-        places = {index for index, record in enumerate(whole.records) if id(record) in own}
-        return excerpt(whole, places, {event.message for event in self.world.trace.of_kind("deliver")})
+        trace = self.world.trace
+        in_story = {id(record) for record in story.records}
+        selected = [index for index, record in enumerate(trace.records) if id(record) in in_story]
+        return excerpt(trace, selected, named)
 
     def _other_notes(self, story: Trace, trace: Trace) -> list[str]:
         """Return the last notes of the learner's nodes, except for the kinds of note that `story` already shows."""

@@ -81,11 +81,18 @@ class Raised(NamedTuple):
 
 
 class Timeout(NamedTuple):
-    """How long a check waited, and the learner's line that was running when it gave up, if one is known."""
+    """How long a check waited, and the learner's line that was running when it gave up, if one is known.
+
+    Attributes:
+        is_computing, is_sending: Whether the code was still using the processor, or sending messages, at the end.
+        unreturned: The name of the function that should have returned by then, or "" if the code may run on.
+    """
 
     waited_s: float
     place: Place | None
     is_computing: bool = False
+    is_sending: bool = False
+    unreturned: str = ""
 
 
 @dataclasses.dataclass(eq=False)
@@ -173,7 +180,7 @@ class CaseRecord:
         setup: The first events of the processes that an earlier test case has started, such as their subscriptions.
         output: What the learner's code has printed and logged, with that of earlier test cases under a heading.
         escaped: A library's exception with which the learner's code ended, unless the case demands exceptions.
-        timeout: The check's last wait, if it timed out while the code was still working.
+        timeout: The check's last wait, if it timed out while the code was still working or should have returned.
         is_proven: Whether `opening` is an exception that is known to be wrong, or the line of a proven slip.
     """
 

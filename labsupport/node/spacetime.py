@@ -7,6 +7,8 @@ words.
 
 from __future__ import annotations
 
+import collections
+import re
 from collections.abc import Collection, Sequence
 
 from labsupport.node.text import cut
@@ -15,7 +17,9 @@ from labsupport.node.trace import Event, Trace
 WIDTH = 6  # This is the minimum width of a node's column, in characters.
 MAX_DESCRIPTION_CHARS = 150  # The description of an event is truncated to this many characters.
 MOST_LINES = 120  # By default, a diagram shows at most this many events, the most recent ones.
+MAX_NAMES = 4  # A notice names this many kinds of omitted events.
 
+_OMISSION = re.compile(r" +\.\.\. \d+ events? (is|are) not shown ")
 _MARKS = {"deliver": "*", "lose": "x", "crash": "x", "error": "!", "violation": "!"}
 
 
@@ -42,6 +46,25 @@ def drawn(trace: Trace, *, lines: int = MOST_LINES, saves: bool = False) -> str:
     heading, rows = drawn_rows(trace.nodes, events, arrived, left_out)
     notice = [f"          ... {left_out} earlier events are not shown ..."] if left_out else []
     return "\n".join([heading, *notice, *rows.values()])
+
+
+def omission(events: Sequence[Event]) -> str:
+    """Return the line that stands in a diagram for omitted events. It names the most frequent, with messages first."""
+    messages = collections.Counter(event.fields["type"] for event in events if _is_message(event))
+    others = collections.Counter(event.kind for event in events if not _is_message(event))
+    names = [name for counts in (messages, others) for name, _ in counts.most_common()]
+    listed = ", ".join(map(str, names[:MAX_NAMES])) + ", etc." * (len(names) > MAX_NAMES)
+    count = "1 event is" if len(events) == 1 else f"{len(events)} events are"
+    return f"{' ' * 10}... {count} not shown ({cut(listed, MAX_DESCRIPTION_CHARS)}) ..."
+
+
+def has_omissions(lines: Sequence[str]) -> bool:
+    """Return whether one of these lines is an `omission`."""
+    return any(_OMISSION.match(line) for line in lines)
+
+
+def _is_message(event: Event) -> bool:
+    return event.kind in ("send", "deliver", "lose") and isinstance(event.fields.get("type"), str)
 
 
 def drawn_rows(

@@ -101,6 +101,7 @@ class Verdict:
         score: The share of the points that a question's tests have given to an answer that does not pass.
         symptom: The summary without its pointers to lines that may be right, or "" if it has none. It is not stored.
         runs_passed: How many runs of test cases passed. A simulated case has several. It is not stored.
+        requirement_stage: The number of the stage under which the statement lists `requirement`, or 0 if there is none.
 
     >>> from labsupport import Outcome, Verdict
     >>> verdict = Verdict("12.1", Outcome.FAIL, "job 3 was lost")
@@ -132,6 +133,7 @@ class Verdict:
     symptom: str = dataclasses.field(default="", compare=False, repr=False)
     runs_passed: int = dataclasses.field(default=0, compare=False, repr=False)
     score: float = dataclasses.field(default=0.0, repr=False)
+    requirement_stage: int = dataclasses.field(default=0, repr=False)
 
     def __bool__(self) -> bool:
         return self.outcome is Outcome.PASS
@@ -180,6 +182,8 @@ class Verdict:
         del fields["record"], fields["symptom"], fields["runs_passed"]
         if not self.score:
             del fields["score"]
+        if not self.requirement_stage:
+            del fields["requirement_stage"]
         return fields | enums | lists
 
 

@@ -17,6 +17,9 @@ def poll(at, *pairs, client="c"):
     return Operation(client, "poll", None, None, {"k": [list(pair) for pair in pairs]}, at, at + 1)
 
 
+WITH_GAP = [send(10, 0, 0), send(13, 3, 2), poll(4, (0, 10), (3, 13))]
+
+
 @pytest.mark.parametrize(
     ("rows", "names"),
     [
@@ -38,6 +41,12 @@ def poll(at, *pairs, client="c"):
             [send(10, 0, 0), send(11, 1, 2), send(12, 2, 4), poll(6, (0, 10), (2, 12)), poll(8, (1, 11), client="d")],
             ("poll skip",),
         ),
+        # A poll is not blamed for a message that was sent after it, whether or not that message is ever polled.
+        ([*WITH_GAP, send(11, 1, 6, "q"), poll(8, (1, 11), client="d")], ("filled gap",)),
+        ([*WITH_GAP, send(11, 1, 6, "q")], ("filled gap",)),
+        ([*WITH_GAP, send(11, 1, 6, "q"), poll(8, (3, 13), client="d")], ("lost write", "filled gap")),
+        # It is blamed for an earlier message in the same gap.
+        ([*WITH_GAP, send(11, 1, 6, "q"), send(12, 2, 0, "r"), poll(8, (1, 11), (2, 12), client="d")], ("poll skip",)),
         ([send(10, 1, 0), send(11, 0, 2), poll(4, (0, 11), (1, 10))], ("nonmonotonic send",)),
     ],
 )

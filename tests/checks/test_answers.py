@@ -92,6 +92,7 @@ def test_a_stored_answer_gets_its_expected_verdict(path, exercise, full, judge, 
         CREDITS[path] = verdict.credit
     if misconception(path) is not None:
         judging.assert_names_fault_and_sentence(verdict, exercise)
+        judging.assert_agrees_with_ticks(verdict, exercise)
         assert not judging.demands_too_early(verdict, exercise), VerdictCard(verdict).text()
         for number in (number for number, witness in witnesses(exercise.id).items() if witness == path):
             assert judging.cites(verdict, exercise, number), VerdictCard(verdict).text()

@@ -1,5 +1,6 @@
 """A printed trace drops repeats before anything else, and keeps the faults and the events that the verdict names."""
 
+import itertools
 import random
 import re
 
@@ -7,6 +8,8 @@ import pytest
 
 from labsupport import Crash, Faults, Node, World, message
 from labsupport.checks import excerpt
+from labsupport.node.spacetime import has_omissions
+from labsupport.node.trace import Trace
 
 
 @message
@@ -36,7 +39,24 @@ def run(seed, kinds_of_poll):
 
 
 def printed(trace, named=()):
-    return excerpt.excerpt(trace, named, {event.message for event in trace.of_kind("deliver")})
+    return excerpt.excerpt(trace, range(len(trace)), named)
+
+
+def assert_each_gap_is_counted_at_its_place(trace, lines):
+    """Walk through the run and its lines together. A message's arrival stands for its sending."""
+    arrivals = [event for event in trace.of_kind("deliver", "lose") if is_shown(event, lines)]
+    told = {event.cause for event in arrivals} | {event.index for event in trace.of_kind("start")}
+    remaining = iter(trace)
+    announced = 0
+    for line in lines[1:]:
+        if notice := re.search(r"(\d+) events? (is|are) not shown", line):
+            assert not announced
+            announced = int(notice[1])
+            continue
+        skipped = list(itertools.takewhile(lambda event, line=line: not is_shown(event, [line]), remaining))
+        assert sum(event.index not in told for event in skipped) <= announced <= len(skipped), line
+        announced = 0
+    assert sum(event.index not in told for event in remaining) == announced
 
 
 def is_shown(event, lines):
@@ -50,10 +70,24 @@ def test_the_faults_and_the_named_events_stay_and_every_other_event_is_counted(s
     named = random.Random(seed).sample(trace.of_kind("send", "deliver"), 3)
     lines = printed(trace, [event.index for event in named])
     assert all(is_shown(event, lines) for event in (*named, *trace.of_kind("crash", "restart")))
-    times = [float(line.split()[0]) for line in lines if re.match(r" *\d", line)]
-    left_out = re.findall(r"(\d+) events are not shown", "\n".join(lines))
-    assert times == sorted(times) and len(times) + sum(map(int, left_out)) == len(trace)
-    assert len(lines) < 100 < len(trace)
+    assert_each_gap_is_counted_at_its_place(trace, lines)
+    assert len(lines) < 130 < len(trace)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_events_that_a_check_has_not_selected_are_counted_and_named_at_their_place(seed):
+    trace = run(seed, kinds_of_poll=1000)
+    selected = [event.index for event in random.Random(seed).sample(trace.of_kind("deliver", "timer"), 6)]
+    lines = excerpt.excerpt(trace, selected, named=())
+    assert_each_gap_is_counted_at_its_place(trace, lines)
+    assert has_omissions(lines) and any("not shown (excerpt_poll, timer" in line for line in lines)
+
+
+def test_a_complete_run_has_no_notice():
+    whole = run(1, kinds_of_poll=1)
+    trace = Trace(whole.nodes, whole.records[: excerpt.MAX_LINES], whole.seed)
+    lines = printed(trace)
+    assert len(lines) == 1 + len(trace) and not has_omissions(lines)
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -94,7 +94,7 @@ def test_a_card_tells_of_a_timeout_only_if_it_ended_the_case(tmp_path, store, go
 
     card = top_of_card(tmp_path, store, "store.ping(); time.sleep(600)", play)
     told = re.findall(r"stopped waiting after [\d.]+ s(.*)", card)
-    assert told == ([] if goes_on else [", while your code was at line 5: `time.sleep(600)`."]), card
+    assert told == ([] if goes_on else [", while `work` was at line 5: `time.sleep(600)`."]), card
 
 
 @pytest.mark.parametrize(
@@ -109,6 +109,50 @@ def test_a_card_tells_of_a_timeout_only_if_the_code_was_working(tmp_path, store,
     lines = f"store = redis.Redis.from_url(url, socket_timeout=None); store.get('first'); {line}"
     card = top_of_card(tmp_path, store, lines, play)
     assert "No key" in card and ("stopped waiting" in card) == is_working, card
+
+
+BLOCKS = "store = redis.Redis.from_url(url, socket_timeout=None); "
+CALLS_BACK = "import heapq; heapq.nsmallest(1, [1], key=handle)"
+
+
+@pytest.mark.parametrize(
+    ("lines", "what", "told"),
+    [
+        (
+            "store.blpop('jobs')",
+            "`work` to return",
+            "`work` had not returned. It was at line 5: `store.blpop('jobs')`.",
+        ),
+        (
+            "while True: store.set('a', 1)",
+            "`work` to return",
+            "line 5: `while True: store.set('a', 1)`. It was still se",
+        ),
+        ("while True: store.set('a', 1)", "a key", "while `work` was at line 5: `while True: store.set('a', 1)`. It"),
+        (
+            "def take(): store.blpop('jobs'); take()",
+            "work() to return",
+            "`work` had not returned. It was at line 5, in `t",
+        ),
+        (
+            f"def handle(job): store.blpop('jobs'); {CALLS_BACK}",
+            "a key",
+            "`handle` had not returned. It was at line 5:",
+        ),
+        # A worker is meant to block, also in a helper.
+        ("store.blpop('jobs')", "a key", ""),
+        ("def take(): store.blpop('jobs'); take()", "a key", ""),
+    ],
+)
+def test_a_timeout_names_the_function_that_should_have_returned(tmp_path, store, monkeypatch, lines, what, told):
+    def play(actors, worker):
+        actors.until(lambda: asked(actors, "jobs") or asked(actors, "a"), "a request", by=worker)
+        with monkeypatch.context() as patch:
+            patch.setattr(stage, "PATIENCE_S", 0.2)
+            actors.until(lambda: False, what, by=worker)
+
+    card = top_of_card(tmp_path, store, BLOCKS + lines, play)
+    assert told in card and ("timeout:" in card) == bool(told), card
 
 
 @pytest.mark.parametrize(("caught", "mentions"), [("TimeoutError", 1), ("redis.RedisError", 0)])

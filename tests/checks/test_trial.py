@@ -311,9 +311,10 @@ def test_a_right_answer_passes_every_case(tmp_path):
 def test_a_failure_names_the_misconception_and_shows_the_relevant_events(tmp_path):
     verdict = verdict_on(tmp_path, RIGHT + "    ctx.reply(message, Answered(message.number))\n")
     assert verdict.misconception == "answers_twice" and verdict.summary == "n1 has answered 1 twice"
-    assert "answered(number=1)" in verdict.evidence[-1]
+    rows = [line for line in verdict.evidence[1:] if "not shown" not in line]  # The first line lists the node names.
+    assert "answered(number=1)" in rows[-1]
     assert verdict.again.startswith("replay(\"99.1\", Subject, case='a client asks two nodes', seed=")
-    assert len(verdict.trace["events"]) == len(verdict.evidence) - 1  # The first line lists the node names.
+    assert len(verdict.trace["events"]) == len(rows)
 
 
 def test_a_missing_response_is_reported_with_the_events_of_the_run(tmp_path):

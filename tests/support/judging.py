@@ -13,6 +13,7 @@ import functools
 import pathlib
 import queue
 import re
+import types
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -25,10 +26,12 @@ from labsupport.checks.run import run_check
 from labsupport.checks.warm_servers import WarmServers
 from labsupport.instructor.grading.execution import worker
 from labsupport.instructor.grading.execution.server_pool import Servers
+from labsupport.instructor.grading.reports import pages
 from labsupport.instructor.grading.sandbox.sandbox import Sandbox, Zygote
 from labsupport.lessons import catalogue
 from labsupport.node.verdict import Outcome, Verdict
-from labsupport.notebook import slips
+from labsupport.notebook import hints, slips
+from labsupport.submissions import records
 from labsupport.submissions.assemble import Pristine
 from labsupport.submissions.notebooks import read
 from labsupport.view.cards import HAPPENED, VerdictCard, as_sentence
@@ -84,12 +87,50 @@ def assert_names_fault_and_sentence(verdict: Verdict, exercise: Exercise) -> Non
         return
     assert verdict.requirement, VerdictCard(verdict).text()
     _, sentence = label_and_text(exercise.id, verdict.requirement)
+    if not verdict.failed_case and ticked_stage_of(sentence, verdict, exercise):  # The card has no later fault to show.
+        return
     for climb in (None, Climb(tuple(exercise.stages), verdict.stages_done, is_gain=True)):
         shown = VerdictCard(verdict, climb=climb).text().partition(HAPPENED)[0]
         assert as_sentence(sentence) in shown, shown
         if any(state != "not reached" for _, state in verdict.situations):  # An answer can fail before the first case.
             assert f"test case: {as_sentence(verdict.failed_case)}" in shown, shown
         assert not (climb and re.search(r"Look at line .*\n.*line (always )?raised", shown)), shown
+
+
+def ticked_stage_of(sentence: str, verdict: Verdict, exercise: Exercise) -> int:
+    """Return the finished stage under which the statement has the quoted sentence, or 0 if there is none."""
+    if re.search(r" of \S+\)$", verdict.requirement):  # Another milestone states it.
+        return 0
+    for number, plan in enumerate(exercise._staircase.plans[: verdict.stages_done], 1):
+        listed = [one for one in exercise.requirements if one.number in plan.requirements and one.stage in (0, number)]
+        if any(sentence.endswith(one.text) for one in listed):
+            return number
+    return 0
+
+
+def assert_agrees_with_ticks(verdict: Verdict, exercise: Exercise) -> None:
+    """Require that the hints are the failing stage's, and that a ticked stage is quoted only with the later fault."""
+    if not verdict.stages:
+        return
+    failing = verdict.stages_done + 1
+    if verdict.failed_case:
+        assert exercise._staircase.number_of(verdict.failed_case) == failing, VerdictCard(verdict).text()
+    plan = exercise._staircase.plans[failing - 1]
+    _, sentence = label_and_text(exercise.id, verdict.requirement)
+    ticked = ticked_stage_of(sentence, verdict, exercise)
+    ladder = hints.ladder_after(types.SimpleNamespace(exercise=exercise), verdict, climb=None)
+    stored = records.loads(Verdict, records.dumps(verdict))
+    feedback = pages._card(types.SimpleNamespace(exercise=exercise, verdict=stored, hidden_failure=None))
+    for card in (VerdictCard(verdict, ladder=ladder), feedback):
+        assert card.stage_hint == plan.hint
+        shown = card.text().partition(HAPPENED)[0]
+        explanation = re.search(r"comes from stage (\d+), .* that stage (\d+) adds: (.+)", shown)
+        if ticked and as_sentence(sentence) in shown:
+            assert explanation and explanation.group(1, 2) == (str(ticked), str(failing)), shown
+            assert verdict.failed_case and verdict.failed_case in explanation[3], shown
+            assert f"✓ Stage {ticked}:" in shown, shown
+        else:
+            assert not explanation, shown
 
 
 def exercises_of(path: pathlib.Path) -> tuple[Exercise, ...]:

@@ -16,7 +16,7 @@ from labsupport import Node, replay
 from labsupport.instructor.grading.reports import pages
 from labsupport.instructor.grading.review import views
 from labsupport.lessons import catalogue
-from labsupport.node.verdict import Outcome, Verdict
+from labsupport.node.verdict import Outcome, StageResult, Verdict
 from labsupport.notebook.slips.code import Slip
 from labsupport.processes.widget_callbacks import WIDGET_MIME
 from labsupport.view.cards import VERDICT_MIME, SimulatedRun, Table, VerdictCard
@@ -129,6 +129,21 @@ def test_without_a_diagnosis_a_card_on_real_servers_quotes_what_is_tested(exerci
     assert f"  {label}: Lose no job." in pages._card(mark).text()
     for page in (pages._card_markup(mark), views._verdict(mark, False), views._verdict(mark, True)):
         assert f"{label}: Lose no job." in BeautifulSoup(page, "html.parser").text
+
+
+@pytest.mark.parametrize(
+    ("stage", "state", "is_quoted", "is_explained"),
+    [(1, "failed", True, True), (1, "not reached", False, False), (2, "failed", True, False)],
+)
+def test_a_ticked_stage_is_quoted_only_with_the_later_case(stage, state, is_quoted, is_explained):
+    stages = (StageResult("Work", True, 0.5), StageResult("Survive", False, 0.5))
+    cases = (("no faults", "passed"), ("a crash", state))
+    verdict = dataclasses.replace(
+        FAILED, stages=stages, situations=cases, requirement="lose no job", requirement_stage=stage
+    )
+    for shown in (VerdictCard(verdict).text(), VerdictCard(verdict).page()):
+        assert ("Lose no job." in shown) == is_quoted
+        assert ("that stage 2 adds: a crash." in shown) == is_explained
 
 
 def test_a_case_that_does_not_apply_is_not_counted_as_missed():

@@ -5,7 +5,8 @@ from __future__ import annotations
 import dataclasses
 import operator
 import pathlib
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 from labsupport.observe.child.reporting import MAX_FRAMES, DriverError
@@ -59,6 +60,44 @@ class Failure:
             f"{display_name(file)}, line {line}, in {function}: {text}" for file, line, function, text in self.frames
         ]
         return (*shown, f"{self.kind}: {self.message}" if self.message else self.kind)
+
+
+@dataclasses.dataclass(frozen=True)
+class Stacks:
+    """The frames of the learner's code in a running child process.
+
+    Attributes:
+        main: Those of the main thread.
+        of_threads: Those of each thread that has any, starting with the main thread.
+        of_callback: Those of the main thread from a function that a library has called back, if it is in one.
+    """
+
+    main: tuple[Frame, ...] = ()
+    of_threads: tuple[tuple[Frame, ...], ...] = ()
+    of_callback: tuple[Frame, ...] = ()
+
+    @classmethod
+    def of(cls, report: Mapping[str, Any]) -> Stacks:
+        """Validate the event "stands" of a child, as `Failure.of` validates a failure."""
+
+        def validated(frames: Sequence[Sequence[Any]]) -> tuple[Frame, ...]:
+            return Failure.of("", "", frames).frames
+
+        of_threads = tuple(map(validated, report["of_threads"]))
+        return cls(validated(report["frames"]), of_threads, validated(report["of_callback"]))
+
+    def of_call(self, description: str) -> tuple[Frame, ...]:
+        """Return the frames from the function that `description` names, or else those of the only thread with any."""
+        for frames in self.of_threads:
+            for index, frame in enumerate(frames):
+                if is_named_in(description, frame.function):
+                    return frames[index:]
+        return self.of_threads[0] if len(self.of_threads) == 1 else ()
+
+
+def is_named_in(description: str, function: str) -> bool:
+    """Return whether the name of a function is one of the words of `description`."""
+    return function in re.findall(r"\w+", description)
 
 
 class EndedProcess(Protocol):

@@ -35,7 +35,7 @@ from labsupport.observe.child.recording import hooks
 from labsupport.observe.child.recording.entries import Detail
 from labsupport.observe.child.recording.recorder import Recorder
 from labsupport.observe.child.recording.tracer import Tracer
-from labsupport.observe.child.reporting import Tell, user_frames
+from labsupport.observe.child.reporting import Tell, callback_frames, user_frames
 from labsupport.observe.child.reports import LOADING, Result
 
 BESIDE = locations.COURSE / "lessons" / "idl"  # The notebooks find their .proto and .thrift files in this folder.
@@ -208,9 +208,11 @@ def main(report: int) -> int:
         os.symlink(BESIDE, BESIDE.name)
 
     def report_stack(signal_number: int, frame: types.FrameType | None) -> None:
-        own = user_frames(traceback.extract_stack(frame))
-        stacks = (user_frames(traceback.extract_stack(other)) for other in sys._current_frames().values())
-        tell("stands", frames=own, of_any_thread=own or next(filter(None, stacks), []))
+        main_stack = traceback.extract_stack(frame)
+        own = user_frames(main_stack)
+        others = [other for thread, other in sys._current_frames().items() if thread != threading.get_ident()]
+        stacks = [own, *(user_frames(traceback.extract_stack(other)) for other in others)]
+        tell("stands", frames=own, of_threads=list(filter(None, stacks)), of_callback=callback_frames(main_stack))
 
     signal.signal(signal.SIGUSR1, report_stack)
     try:

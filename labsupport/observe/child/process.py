@@ -30,6 +30,7 @@ from labsupport.observe.child.failures import (
     ChildEnded,
     Failure,
     Interrupted,
+    Stacks,
     Stuck,
 )
 from labsupport.observe.child.inflow import Inflow, Mark
@@ -395,21 +396,24 @@ class Child(contextlib.AbstractContextManager["Child"]):
 
         The result is empty if the thread is in an idle event loop.
         """
-        return Failure("", "", self._stack("frames")).lines[:-1]
+        return Failure("", "", self._stacks().main).lines[:-1]
 
-    def _stack(self, field: str = "of_any_thread") -> tuple[reports.Frame, ...]:
+    def _stack(self) -> tuple[reports.Frame, ...]:
         """Return the learner's frames in the main thread or, if it has none, in another."""
+        return next(iter(self._stacks().of_threads), ())
+
+    def _stacks(self) -> Stacks:
+        """Ask the process where the learner's code stands. The stacks are empty if it does not respond."""
         if not self.has_started:  # The process may have no handler for the signal yet.
-            return ()
+            return Stacks()
         with self._updated:
             for late in self.heard("stands"):
                 self.told.remove(late)
         try:
             os.kill(self.pid, signal.SIGUSR1)
-            event = self._poll_until(lambda: self._take_event("stands"), 2, "its stack")
-            return Failure.of("", "", event[field]).frames
+            return Stacks.of(self._poll_until(lambda: self._take_event("stands"), 2, "its stack"))
         except (OSError, ChildEnded, *MALFORMED_REPORT_ERRORS):  # OSError includes TimeoutError.
-            return ()
+            return Stacks()
 
     @property
     def broke_down(self) -> bool:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import pathlib
 import site
 import sysconfig
 import threading
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from labsupport.copying.own_modules import is_compiled_source
@@ -108,7 +109,7 @@ def learner_frames(error: BaseException) -> list[reports.Frame]:
     return user_frames(traceback.extract_tb(error.__traceback__))
 
 
-def user_frames(frames: traceback.StackSummary) -> list[reports.Frame]:
+def user_frames(frames: Iterable[traceback.FrameSummary]) -> list[reports.Frame]:
     """Return the last traceback frames in the learner's code.
 
     Frames in this package or in any library are left out, as is the ``python -c`` command that started the process.
@@ -120,3 +121,10 @@ def user_frames(frames: traceback.StackSummary) -> list[reports.Frame]:
         and frame.filename != "<string>"
         and not is_compiled_source(frame.filename)
     ][-MAX_FRAMES:]
+
+
+def callback_frames(stack: traceback.StackSummary) -> list[reports.Frame]:
+    """Return the learner's frames from the last function that a library has called back from within their code."""
+    groups = itertools.groupby(stack, key=lambda frame: bool(user_frames([frame])))
+    stretches = [list(frames) for is_learners, frames in groups if is_learners]
+    return user_frames(stretches[-1]) if len(stretches) > 1 else []

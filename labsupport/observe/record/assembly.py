@@ -9,9 +9,10 @@ import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature, Raised, Timeout
+from labsupport.node.case_record import ACTIONS, CaseEvent, CaseRecord, EventKind, Nature, Place, Raised, Timeout
 from labsupport.node.text import masked
 from labsupport.observe.child import Child
+from labsupport.observe.child.failures import is_named_in
 from labsupport.observe.record import folding
 from labsupport.observe.record.activity import CLEAN_EXIT, SIGNALS, Activity, Write, place_of
 from labsupport.observe.record.calls import calls_of
@@ -22,6 +23,7 @@ from labsupport.observe.wiretap import WireEvent
 MAX_EVENTS = 2_000
 MAX_SETUP_EVENTS = 200
 MAX_EARLIER_MISTAKES = 2
+RECENT_S = 1.0  # Code that has sent a message this shortly before a timeout was still sending.
 # The clients of these servers write in the calling thread. A write from elsewhere is a framework's, such as Celery's.
 SENT_BY_CALLER = ("RabbitMQ",)
 END_OF_SETUP = "check: begins a later test case; the steps above are the setup from an earlier one"
@@ -75,6 +77,7 @@ def assemble(
     if not scene.expects_exceptions:  # A case that demands exceptions blames only one that the verdict cites.
         escaped = _final_escape(_since_last_launch(found, activities))
         earlier_mistakes = _earlier_mistakes(list(activities.values()), began_at)
+    timeout = _timeout(scene, activities, found)
     proof = _proof_in(found, setup, scene.proof, activities)
     proof = _traced_back(proof, scene, earlier_mistakes, got, is_diagnosed)
     opening = choose_opening(events, proof, got, scene.expects_exceptions)
@@ -94,7 +97,7 @@ def assemble(
         findings=tuple(map(masked, findings)),
         setup=tuple(setup_events),
         escaped=escaped,
-        timeout=_timeout(scene, activities),
+        timeout=timeout,
         is_proven=opening.is_proven,
     )
 
@@ -156,17 +159,40 @@ def _final_escape(found: Sequence[_Found]) -> Raised | None:
     return None
 
 
-def _timeout(scene: Scene, activities: Mapping[Child, Activity]) -> Timeout | None:
-    """Return the last wait if it expired while the code was computing or in a `sleep`. Idle code lacked no time."""
+def _timeout(scene: Scene, activities: Mapping[Child, Activity], found: Sequence[_Found]) -> Timeout | None:
+    """Return the last wait if it expired while a function should have returned, or while the code was still working.
+
+    Working code computes, sends messages or is in a `sleep`. Other code is idle, and lacked no time.
+    """
     wait = scene.expired_wait
     if wait is None:
         return None
-    if wait.frames:
-        return Timeout(wait.ended_at - wait.began_at, place_of(wait.frames[-1]), is_computing=True)
-    line = activities[wait.actor].line_at(wait.ended_at) if wait.actor in activities else None
+    waited_s = wait.ended_at - wait.began_at
+    activity = activities.get(wait.actor)
+    sending = _last_sending_line(found, activity, since=max(wait.began_at, wait.ended_at - RECENT_S))
+    if wait.overdue:
+        # A loop of requests also uses the processor, but the requests are the better clue.
+        is_computing = wait.was_computing and not sending
+        return Timeout(waited_s, place_of(wait.overdue[-1]), is_computing, bool(sending), wait.overdue[0].function)
+    line = activity.line_at(wait.ended_at) if activity else None
     place = line.place if line else None
+    if place and is_named_in(wait.awaited, place.function.name):  # A suspended coroutine is on no thread's stack.
+        return Timeout(waited_s, place, wait.was_computing, bool(sending), place.function.name)
+    if sending:
+        return Timeout(waited_s, sending, is_sending=True)
+    if wait.frames:
+        return Timeout(waited_s, place_of(wait.frames[-1]), is_computing=True)
     was_working = wait.was_computing or (place and "sleep(" in place.code)
-    return Timeout(wait.ended_at - wait.began_at, place) if was_working else None
+    return Timeout(waited_s, place) if was_working else None
+
+
+def _last_sending_line(found: Sequence[_Found], activity: Activity | None, since: float) -> Place | None:
+    """Return the last line of a process that has sent a message after `since`. Heartbeats and polls do not count."""
+    for event, owner, _ in reversed(found):
+        is_request = event.kind is EventKind.SEND and not event.is_routine
+        if owner is activity and is_request and event.is_written_there and event.at_s > since:
+            return event.place
+    return None
 
 
 def _proof_in(

@@ -18,13 +18,21 @@ Proof: TypeAlias = "WireEvent | EndedProcess | str | tuple[str, ...] | None"
 
 
 class Wait(NamedTuple):
-    """A period in which the check waited for a process, on the monotonic clock."""
+    """A period in which the check waited for a process, on the monotonic clock.
+
+    Attributes:
+        frames: The learner's stack at the end, if the code was computing.
+        awaited: The check's words for the wait, such as "`move` to return", if it was waiting for a function to return.
+        overdue: The learner's stack from the function that should have returned, if there is one.
+    """
 
     actor: Child
     began_at: float
     ended_at: float
     was_computing: bool
     frames: tuple[Frame, ...] = ()
+    awaited: str = ""
+    overdue: tuple[Frame, ...] = ()
 
 
 @dataclasses.dataclass

@@ -14,6 +14,7 @@ MAX_PREVIOUS_LINES = 3
 # The clients of these servers send a message only when a later line waits, so the lines before that one are shown too.
 BUFFERED = ("NATS", "Kafka")
 FAILURE = "  <-- the failure"
+LATER_ROUTINE = "later ones are not shown"
 START = "  <-- start reading here"
 
 
@@ -43,6 +44,7 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
     previous = _previous_lines(record)
     delayed = [event for event in events if event.kind is EventKind.SEND and event.peer in BUFFERED]
     filling = {line: None for event in delayed if not event.is_written_there for line in previous.get(event.during, [])}
+    goes_on = {first_routine[event.process, event.peer] for event in routine if not is_shown(event)}
     mark = FAILURE if record.is_failure else START
     lines = []
     announced: dict[str, Place] = {}
@@ -52,7 +54,8 @@ def as_lines(record: CaseRecord) -> tuple[str, ...]:
             if event.kind is not EventKind.LINE and place.code and place != announced.get(event.process):
                 lines.append(f"{event.process}, line {place.line}: {place.code}")
             announced[event.process] = place
-        first, *rest = str(event).split("\n")
+        text = f"[{event.text}; {LATER_ROUTINE}]" if event in goes_on else str(event)
+        first, *rest = text.split("\n")
         is_marked = record.is_named and event is record.opening
         lines += [first + mark * is_marked, *(f"    {line}" for line in rest)]
     return (*lines, *record.findings)

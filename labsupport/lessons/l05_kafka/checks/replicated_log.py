@@ -7,13 +7,13 @@ Source: the workload kafka of Maelstrom, https://github.com/jepsen-io/maelstrom,
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from labsupport.checkers.finding import Anomaly
 from labsupport.checkers.kafka import partitioned_log
 from labsupport.checks.run import situation
-from labsupport.checks.trial import Trial
+from labsupport.checks.trial import Trial, mentions
 from labsupport.node.faults import Crash, Link, Partition, Planned
 from labsupport.node.history import Ending, History, Operation
 from labsupport.node.runner import SECOND
@@ -38,10 +38,17 @@ N1_FAILS_EARLY = Crash("n1", 2.5, None)  # All responses have arrived by then, a
 CRASHES_AFTER_LOSS = ([N1_FAILS_EARLY], [Crash("n1", 1.95, 0.02), N1_FAILS_EARLY])
 # The requirement that each anomaly breaks. For a missing message, that depends on whether a node crashed.
 REQUIREMENT_OF = {
-    "nonmonotonic send": 1,
+    **dict.fromkeys(["nonmonotonic send", "filled gap"], 1),
     **dict.fromkeys(["nonmonotonic poll", "poll skip", "never sent", "aborted read", "read before sent"], 2),
     **dict.fromkeys(["inconsistent offsets", "duplicate"], 6),
 }
+# A record that arrives late also looks like a skipped one. A filled gap may only be the result of another anomaly.
+PRECEDENCE = {"nonmonotonic poll": -1, "filled gap": 1}
+
+
+def _records(poll: Operation) -> list[tuple[str, int, Any]]:
+    """Return the key, the offset and the message of each record that a successful poll has returned."""
+    return [(key, offset, value) for key, records in poll.result.items() for offset, value in records]
 
 
 def _describe(anomaly: Anomaly) -> str:
@@ -50,6 +57,11 @@ def _describe(anomaly: Anomaly) -> str:
     if anomaly.name != "inconsistent offsets" or by_kind.keys() != {"send", "poll"}:
         return anomaly.summary
     send = by_kind["send"]
+    if by_kind["poll"].precedes(send):
+        return (
+            f"a poll returned a message at offset {send.result} of the log {send.key!r}, but a later Send of "
+            f"{send.value!r} was acknowledged at the same offset"
+        )
     return (
         f"the message {send.value!r} was acknowledged at offset {send.result} of the log {send.key!r}, but a poll "
         "returned a different message at that offset"
@@ -353,13 +365,20 @@ class ReplicatedLog(Trial):
             if operation.kind != "send" or operation.ending is not Ending.OK:
                 continue
             first = send_at_offset.setdefault((operation.key, operation.result), operation)
+            if first is operation:
+                continue
+            sentence = (
+                f"two different messages in the log {operation.key!r} were both acknowledged at offset "
+                f"{operation.result}"
+            )
+            # A node that mistakes a new message for a duplicate repeats an offset without assigning it again.
+            is_discarded = self.is_stored(first) and not self.is_stored(operation)
+            if is_discarded:
+                sentence += f", and no node stored the second one, {operation.value}"
             self.must(
-                first is operation,
-                misconception=if_offset_reused,
-                sentence=(
-                    f"two different messages in the log {operation.key!r} were both acknowledged at offset "
-                    f"{operation.result}"
-                ),
+                False,
+                misconception={if_offset_reused: not is_discarded},
+                sentence=sentence,
                 expected="one message for each offset",
                 show=self.during(first, operation),
                 about=[first, operation],
@@ -367,11 +386,30 @@ class ReplicatedLog(Trial):
             )
         self.must_be_consistent(history, misconception=if_missing, final_from=FINAL_READ_S * SECOND)
 
+    def is_stored(self, send: Operation) -> bool:
+        """Return whether a node has saved the message of a send, or has returned it in a poll."""
+        trace = self.world.trace
+        responses = [event for event in trace.of_kind("send") if event.label == "poll_ok"]
+        return any(mentions(event, send.value) for event in (*trace.of_kind("save"), *responses))
+
+    def during(self, *operations: Operation) -> Callable[[Event], bool]:
+        """Also select the messages between the nodes while a write was open, which decide when it is acknowledged."""
+        is_of_operations = super().during(*operations)
+        spans = [(one.called, one.returned) for one in operations if one.kind in ("send", "commit") and one.returned]
+
+        def is_selected(event: Event) -> bool:
+            is_replication = event.kind in ("deliver", "lose") and {event.node, event.peer} == {"n1", "n2"}
+            is_meanwhile = any(called <= event.at_s * SECOND <= returned for called, returned in spans)
+            return is_of_operations(event) or (is_replication and is_meanwhile)
+
+        return is_selected
+
     def must_be_consistent(self, history: History, misconception: str, final_from: float | None = None) -> None:
         """Reject the answer if the polls contradict the acknowledged sends."""
         if anomalies := partitioned_log(history, final_from).anomalies:
-            # A record that arrives late also looks like a skipped one, so a nonmonotonic poll takes precedence.
-            first = min(anomalies, key=lambda anomaly: anomaly.name != "nonmonotonic poll")
+            first = min(anomalies, key=lambda anomaly: PRECEDENCE.get(anomaly.name, 0))
+            if first.name == "poll skip":
+                self.must_keep_polled_records(history, later=first.operations[-1])
             misconception = misconception if first.name in ("lost write", "unseen", "poll skip") else ""
             is_during_anomaly = self.during(*first.operations)
             node = self.asked[first.operations[-1].client]
@@ -390,6 +428,29 @@ class ReplicatedLog(Trial):
                 about=first.operations,
                 requirement=REQUIREMENT_OF.get(first.name, 5 if self.world.trace.of_kind("crash") else 2),
             )
+
+    def must_keep_polled_records(self, history: History, later: Operation) -> None:
+        """Reject the answer if the poll `later` has passed over a record that only the other node has ever returned.
+
+        That record was lost in the failover, so the poll may well have returned all that its node has.
+        """
+        node = self.asked[later.client]
+        polls = [operation for operation in history if operation.kind == "poll" and operation.ending is Ending.OK]
+        kept = [record for poll in polls if self.asked[poll.client] == node for record in _records(poll)]
+        for earlier in (poll for poll in polls if poll.precedes(later)):
+            for key, offset, value in _records(earlier):
+                is_passed = any(other == key and position >= offset for other, position, _ in _records(later))
+                self.must(
+                    (key, offset, value) in kept or not is_passed,
+                    misconception="",
+                    sentence=(
+                        f"{self.asked[earlier.client]} returned the message {value!r} at offset {offset} of the log "
+                        f"{key!r} in a poll, but after the failover {node} did not return it there"
+                    ),
+                    show=self.during(earlier, later),
+                    about=[earlier, later],
+                    requirement=6,
+                )
 
     def commit_and_list(
         self, reader: str, offsets: Sequence[int], misconception: str, *plan: Planned, **options: Any

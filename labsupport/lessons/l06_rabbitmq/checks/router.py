@@ -44,7 +44,7 @@ def run_workers(given: Any, tell: Tell, urls: list[tuple[str, str]]) -> None:
         queue = given.subscribe(channel, department)
         if not _consumes(channel, queue):
             tell("no queue", department=department, returned=quote(queue))
-    tell("listening")
+    tell("returned")
     for connection in itertools.cycle(connections):
         connection.process_data_events(0.05)
 
@@ -139,7 +139,7 @@ class Departments(QueueStage):
         urls = [(name, self.wire.relay(self.queues.url, name, process=who)) for name in names]
         self.wire.show(f"check: calls subscribe for {', '.join(names)}, and consumes from each returned queue")
         process = self.launch(who, run_workers, urls=urls)
-        self.until(lambda: process.heard("listening"), what="the workers to start consuming", by=process)
+        self.must_return(process, "`subscribe`")
         for event in process.heard("no queue"):
             self.must(
                 False,
