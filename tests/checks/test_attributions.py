@@ -28,6 +28,11 @@ CARDS = {
         r"Bank -> your Teller: \w+ \(ignored as a duplicate",
     ],
     "04.3/sequence_as_identity-checks_only_redeliveries": [rf'HPUB .*("order-\d+"), \1\]\}}{START}'],
+    "05.3/unnamed-polls_show_unsaved_gaps": ["n1 returned the message .* after the failover n2 did not", "n1 crashes"],
+    "05.3/unnamed-request_ids_restart": ["no node stored the second one", r"n2 receives copy\("],
+    "06.1/unnamed-binds_forever": [
+        r"`subscribe` had not returned. It was at line \d+: `channel.queue_bind.* still sending"
+    ],
     "08.1/unnamed-reads_before_lock": ["delays ann's command and starts bob", f"ann -> Redis: EVAL .*{START}"],
     "09.2/waits_with_an_old_lease-one_lease_only": [f"etcd -> ann: .*lease not found.*{START}"],
     "12.1/checks_then_acts-transaction_without_watch": [rf"worker \d+ -> Redis: INCRBY total \d+{START}"],
