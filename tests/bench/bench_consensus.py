@@ -71,8 +71,8 @@ def _judge_mistake(path: Path, judge: Judge, seed: int) -> tuple[bool, float, in
     exercise, began = catalogue.find(folder_name(path)), time.monotonic()
     verdict = judge.verdict(exercise, stored_answer(exercise, path), seed)
     evidence = "\n".join(verdict.evidence)
-    shown, left_out = re.findall(r"(?m)^ *\d+\.\d+ ", evidence), re.findall(r"(\d+) events are not shown", evidence)
-    return is_right(verdict, misconception(path)), time.monotonic() - began, len(shown) + sum(map(int, left_out))
+    shown = re.findall(r"(?m)^ *\d+\.\d+ ", evidence)
+    return is_right(verdict, misconception(path)), time.monotonic() - began, len(shown)
 
 
 def _failovers(rounds: int) -> dict:
