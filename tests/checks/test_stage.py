@@ -124,11 +124,11 @@ CALLS_BACK = "import heapq; heapq.nsmallest(1, [1], key=handle)"
             "`work` had not returned. It was at line 5: `store.blpop('jobs')`.",
         ),
         (
-            "while True: store.set('a', 1)",
+            "while True: store.incr('jobs')",
             "`work` to return",
-            "line 5: `while True: store.set('a', 1)`. It was still se",
+            "line 5: `while True: store.incr('jobs')`. It was still se",
         ),
-        ("while True: store.set('a', 1)", "a key", "while `work` was at line 5: `while True: store.set('a', 1)`. It"),
+        ("while True: store.incr('jobs')", "a key", "while `work` was at line 5: `while True: store.incr('jobs')`. It"),
         (
             "def take(): store.blpop('jobs'); take()",
             "work() to return",
@@ -146,7 +146,7 @@ CALLS_BACK = "import heapq; heapq.nsmallest(1, [1], key=handle)"
 )
 def test_a_timeout_names_the_function_that_should_have_returned(tmp_path, store, monkeypatch, lines, what, told):
     def play(actors, worker):
-        actors.until(lambda: asked(actors, "jobs") or asked(actors, "a"), "a request", by=worker)
+        actors.until(lambda: asked(actors, "jobs"), "a request", by=worker)
         with monkeypatch.context() as patch:
             patch.setattr(stage, "PATIENCE_S", 0.2)
             actors.until(lambda: False, what, by=worker)

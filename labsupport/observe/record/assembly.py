@@ -17,7 +17,7 @@ from labsupport.observe.record import folding
 from labsupport.observe.record.activity import CLEAN_EXIT, SIGNALS, Activity, Write, place_of
 from labsupport.observe.record.calls import calls_of
 from labsupport.observe.record.opening import choose_opening, ending_of, is_cited, last_mention, start_of_timeout
-from labsupport.observe.record.scene import Proof, Scene
+from labsupport.observe.record.scene import Proof, Scene, Wait
 from labsupport.observe.wiretap import WireEvent
 
 MAX_EVENTS = 2_000
@@ -169,7 +169,7 @@ def _timeout(scene: Scene, activities: Mapping[Child, Activity], found: Sequence
         return None
     waited_s = wait.ended_at - wait.began_at
     activity = activities.get(wait.actor)
-    sending = _last_sending_line(found, activity, since=max(wait.began_at, wait.ended_at - RECENT_S))
+    sending = _sending_line(found, activity, wait)
     if wait.overdue:
         # A loop of requests also uses the processor, but the requests are the better clue.
         is_computing = wait.was_computing and not sending
@@ -186,13 +186,17 @@ def _timeout(scene: Scene, activities: Mapping[Child, Activity], found: Sequence
     return Timeout(waited_s, place) if was_working else None
 
 
-def _last_sending_line(found: Sequence[_Found], activity: Activity | None, since: float) -> Place | None:
-    """Return the last line of a process that has sent a message after `since`. Heartbeats and polls do not count."""
-    for event, owner, _ in reversed(found):
-        is_request = event.kind is EventKind.SEND and not event.is_routine
-        if owner is activity and is_request and event.is_written_there and event.at_s > since:
-            return event.place
-    return None
+def _sending_line(found: Sequence[_Found], activity: Activity | None, wait: Wait) -> Place | None:
+    """Return the line that kept sending messages until a wait expired. Heartbeats and polls do not count."""
+    sent = [event for event, owner, _ in found if owner is activity and event.kind is EventKind.SEND]
+    requests = [event for event in sent if event.is_written_there and not event.is_routine]
+    during_wait = [event for event in requests if wait.began_at < event.at_s <= wait.ended_at]
+    if not during_wait or during_wait[-1].at_s < wait.ended_at - RECENT_S:
+        return None
+    place = during_wait[-1].place
+    # A line that has sent only one request may just be blocked in it.
+    lines = [event.place.line for event in during_wait if event.place]
+    return place if place and lines.count(place.line) > 1 else None
 
 
 def _proof_in(
