@@ -124,11 +124,15 @@ CALLS_BACK = "import heapq; heapq.nsmallest(1, [1], key=handle)"
             "`work` had not returned. It was at line 5: `store.blpop('jobs')`.",
         ),
         (
-            "while True: store.incr('jobs')",
+            "while True: store.set('did', 'jobs')",
             "`work` to return",
-            "line 5: `while True: store.incr('jobs')`. It was still se",
+            "line 5: `while True: store.set('did', 'jobs')`. It was still se",
         ),
-        ("while True: store.incr('jobs')", "a key", "while `work` was at line 5: `while True: store.incr('jobs')`. It"),
+        (
+            "while True: store.set('did', 'jobs')",
+            "a key",
+            "while `work` was at line 5: `while True: store.set('did', 'jobs')`. It",
+        ),
         (
             "def take(): store.blpop('jobs'); take()",
             "work() to return",
