@@ -52,6 +52,7 @@ def test_a_resubmission_is_marked_beside_the_earlier_answer(tmp_path):
         shows(THIN, "1-one-version")
         assert not page.locator(".version").count()
         page.get_by_label("Comment on 61.1").fill("Off by one.")
+        page.get_by_label("Mark for 61.2").fill("0")
         enter("Mark for 60.2", "1")
         shows("ann, hw: 3 of 10", "1-next")
         page.get_by_label("Mark for 60.1").fill("1")
