@@ -354,7 +354,7 @@ class LeaseLeaderCheck(Stage):
         """Let Bob take over before Ann's first request of this kind, and require her to succeed him and resign."""
         held = self.wire.stop_at(lambda event: event.kind == "command" and event.name == request_name)
         ann = self.start_ann()
-        self.until(lambda: self.is_held(held, ann), what="the call to finish", by=ann)
+        self.until(lambda: self.is_held(held, ann), what="the call to return", by=ann)
         earlier_requests = len(self.said(ann, "command")) - 1
         if held.reached:
             self.let_bob_take_over(ann)
