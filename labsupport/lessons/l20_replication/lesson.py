@@ -124,6 +124,14 @@ LESSON = Lesson(
                         "the primary cannot reach the backup, and then crashes",
                         "the state transfer to a new backup is lost",
                         "a client retries at a server that joined after its first attempt",
+                        "messages between the primary and the backup are lost in one direction",
+                        "a command arrives during a state transfer whose acknowledgement is delayed",
+                        "concurrent commands are reordered, and then the primary fails",
+                        "the backup changes while commands are in progress",
+                        "a former backup with an outdated state becomes the backup again",
+                        "the backup is unreachable for minutes, during a command or a state transfer",
+                        "a client retries after many other clients and a long outage",
+                        "only a part of a large state reaches a new backup",
                     ],
                     requirements=[2, 4, 5],
                     question="The Example's `Transfer` is lost: what does your n1 send on the next tick, and what is "
@@ -140,6 +148,8 @@ LESSON = Lesson(
                     [
                         "an isolated primary is deposed and receives a get",
                         "a deposed primary can still reach its former backup",
+                        "a stalled primary is deposed, and receives a get before the backup's last acknowledgement",
+                        "servers are deposed with commands in flight, return as the backup and are promoted",
                     ],
                     requirements=[3],
                     question="When the old primary returned the stale value, which nodes knew that it had been "
@@ -149,6 +159,18 @@ LESSON = Lesson(
                 ),
                 "Restarts and late duplicates": StagePlan(
                     "hardening",
+                    [
+                        "the backup receives late duplicates, and is then promoted",
+                        "the primary restarts before the view changes",
+                        "servers receive old views, and commands that are not for them",
+                        "the members of an earlier view receive all its messages again, also after a restart",
+                        "a server is the backup twice, and the primary misses the view in between",
+                        "a former backup returns, and first receives the messages of its earlier view",
+                        "a command is in flight when its primary is deposed, and that server later returns",
+                        "old acknowledgements arrive while the backup is unreachable",
+                        "random requests and faults, and then progress",
+                        "a primary learns that it is deposed, or has a new backup, while a command is unreplicated",
+                    ],
                     requirements=[6, 7],
                     question="n1 restarts empty, and receives view 2, which names it as the primary: which field shows "
                     "that the role is not its own? The Example's empty `Transfer` reaches n2 again after the append: "
@@ -279,6 +301,10 @@ LESSON = Lesson(
                         "the head or the tail crashes",
                         "updates overtake each other, and then the tail crashes",
                         "the middle server crashes with an update that it has not passed on",
+                        "each server crashes at each of the first messages of two appends",
+                        "many updates are lost on their way to the tail",
+                        "an update is held up while a server crashes, or is lost for minutes",
+                        "a client retries after many other clients and a long outage",
                     ],
                     requirements=[4, 8],
                     question="n3 has applied update 1, and update 3 arrives: how can it notice the gap? n2 has crashed "
@@ -296,6 +322,13 @@ LESSON = Lesson(
                         "a client retries at a server that joined after its first attempt",
                         "the former tail receives a get during a join",
                         "a new tail joins an empty store",
+                        "a long history reaches a new tail one message at a time",
+                        "a server crashes while a new tail waits for the state",
+                        "a server misses configurations during a join",
+                        "a server learns of a join late, and clients send only appends",
+                        "one new tail after another joins, and the first of them crashes",
+                        "the tail waits for minutes for an update or for the state",
+                        "only a part of a large state reaches a new tail",
                     ],
                     requirements=[5, 6],
                     question='n4 joins a chain that holds `"ab"` after two updates. What does your n4 answer to a '
@@ -307,6 +340,16 @@ LESSON = Lesson(
                 ),
                 "Late duplicates and combined faults": StagePlan(
                     "hardening",
+                    [
+                        "old messages and configurations arrive after a join",
+                        "the tail receives old messages at each stage of a join and a repair",
+                        "the chain changes while the tail is waiting for an update or for the state",
+                        "a server misses configurations, including the first",
+                        "a server crashes while a new tail joins",
+                        "a removed server's messages arrive before its replacement has caught up",
+                        "random requests and faults, and then progress",
+                        "a server that has joined receives the state again after the next tail has joined",
+                    ],
                     requirements=[7],
                     question='The new tail n4 has reached `"abc"` when its `ChainState` with `"ab"` arrives again: '
                     "what does it hold afterward? What does your server do with `Chain` 1 after `Chain` 2? If n3 "
@@ -408,6 +451,7 @@ LESSON = Lesson(
                         "an append to a key that no cache holds",
                         "gets and appends without faults",
                         "one key is read often while another is written",
+                        "a cache holds leases on many keys",
                     ],
                     requirements=[1, 6, 7, 8],
                     question="`NaiveOrigin` makes an append wait for up to a second, but yours has 0.25 seconds. When "
@@ -424,6 +468,7 @@ LESSON = Lesson(
                         "a cache stays partitioned for a long time",
                         "a partitioned cache is read directly after an append",
                         "the clocks show different times",
+                        "a partitioned cache holds a renewed lease, or a lease on one of two keys",
                     ],
                     requirements=[3],
                     question='A cache holds `"a"` and is partitioned for a minute, so no `Invalidate` reaches it. '
@@ -439,6 +484,12 @@ LESSON = Lesson(
                         "an invalidation overtakes a fill",
                         "a lease reaches its cache late",
                         "a cache that receives nothing keeps requesting a key",
+                        "both caches are read while an append waits for one of them",
+                        "old acknowledgements and fills arrive again, while the origin keeps running",
+                        "a lease is renewed, or two caches hold leases of different ages",
+                        "a cache gives up its lease on one key, and keeps its lease on another",
+                        "a cache cannot reach the origin for minutes",
+                        "a busy cache's next request, or the response to it, is delayed past an append",
                     ],
                     requirements=[2, 8],
                     question='`Invalidate("x")` arrives while your cache awaits the fill `"a"`: how could the '
@@ -451,6 +502,19 @@ LESSON = Lesson(
                 ),
                 "Drift and restarts": StagePlan(
                     "hardening",
+                    [
+                        "a client retries, also after the origin has restarted",
+                        "the origin restarts while a cache holds a lease",
+                        "the origin's clock is fast, and a cache's clock is slow",
+                        "old acknowledgements reach the origin during a later append",
+                        "old fills reach a cache, also after it has restarted",
+                        "the origin or a cache crashes at each save of a get and an append",
+                        "more commands and a restart occur while an append waits",
+                        "a client retries after many other clients and a long outage",
+                        "random requests and faults, and then progress",
+                        "the caches are effective again after faults",
+                        "the origin restarts after it has granted a cache a second lease",
+                    ],
                     requirements=[3, 4, 5],
                     question="The cache's clock runs 5% slow and the origin's 5% fast: where does a one-second lease "
                     "end first? The origin grants a lease and restarts at once: when is the next append safe? What "

@@ -179,40 +179,13 @@ class CacheCheck(StoreTrial):
     @situation("old acknowledgements reach the origin during a later append", requirement=2)
     def old_acknowledgements(self) -> None:
         for restarted in RESTARTS:
-            self.start()
-            self.complete("get", to=HOLDER)
-            fetches = len(self.messages([HOLDER], [ORIGIN]))
-            self.complete("append")
-            earlier = self.messages([HOLDER], [ORIGIN])[fetches:]
-            for node in restarted:
-                self.restart(node)
-                self.wait(DEADLINE_S)
-            self.fill_and_isolate()
-            append = self.attempt("append", wait_s=0.02)
-            self.await_message(ORIGIN, HOLDER, append.called_s)
-            was_waiting = append.result is None
-            self.duplicate(earlier)
-            self.is_answered(append, PROMPT_S)
-            self.probe(misconception={"accepts_old_acknowledgement": was_waiting})
+            self.repeat_acknowledgements(restarted)
         self.lease_again()
 
     @situation("old fills reach a cache, also after it has restarted", requirement=2)
     def old_fills(self) -> None:
         for restarted in RESTARTS:
-            self.start()
-            self.complete("get", to=HOLDER)
-            earlier = self.messages([ORIGIN], [HOLDER])
-            self.complete("append")
-            for node in restarted:
-                self.restart(node)
-            self.world.partition([ORIGIN, OTHER])
-            get = self.attempt("get", to=HOLDER, wait_s=0.02)
-            self.await_message(HOLDER, ORIGIN, get.called_s)
-            self.duplicate(earlier)
-            self.probe(misconception="")
-            self.overtake_fill_again(restarted)
-            if not restarted:
-                self.require_recovery()
+            self.repeat_fills(restarted)
 
     @situation("a lease is renewed, or two caches hold leases of different ages", requirement=1)
     def several_leases(self) -> None:
@@ -363,6 +336,39 @@ class CacheCheck(StoreTrial):
         for restarted in RESTARTS[1:]:
             self.lease_again(restarted=restarted)
 
+    @situation("a partitioned cache holds a renewed lease, or a lease on one of two keys", requirement=1)
+    def later_leases(self) -> None:
+        self.start()
+        for age_s in (0.5, 1.02):
+            self.complete("get", to=HOLDER)
+            self.wait(age_s)
+            self.complete("get", to=HOLDER)
+            self.append_behind_partition()
+        for key in ("x", "y"):
+            self.complete("get", key, to=HOLDER)
+        self.complete("append", "y")
+        self.append_behind_partition()
+
+    @situation("old acknowledgements and fills arrive again, while the origin keeps running", requirement=2)
+    def old_messages(self) -> None:
+        for restarted in ((), (HOLDER,)):
+            self.repeat_acknowledgements(restarted)
+            self.lease_again(restarted=restarted)
+            self.repeat_fills(restarted)
+
+    @situation("both caches are read while an append waits for one of them", requirement=1)
+    def reads_during_append(self) -> None:
+        self.start()
+        self.fill_and_isolate()
+        append = self.clients.submit("append")
+        self.wait(0.05)
+        self.attempt("get", to=OTHER, wait_s=0.02)
+        self.attempt("get", to=HOLDER, wait_s=0.02)
+        self.is_answered(append)
+        self.require_result(append)
+        self.attempt("get", to=OTHER, wait_s=0.0)
+        self.probe(misconception="")
+
     def start(self, *skews: Skew, count: int = 2) -> None:
         self.caches = cache_names(count)
         self.create({ORIGIN: self.kinds["Origin"], **dict.fromkeys(self.caches, self.kinds["Cache"])}, *skews)
@@ -396,6 +402,48 @@ class CacheCheck(StoreTrial):
         self.wait(1.2)  # A cache might fall back on its expired entry when its request times out.
         self.world.heal()
         self.finish()
+
+    def append_behind_partition(self) -> None:
+        """Partition the cache that holds a lease, complete an append, and read from that cache."""
+        self.world.partition([ORIGIN, OTHER])
+        self.complete("append")
+        self.wait(2 * HOP_S)  # A lease that is timed from its receipt ends a little late, which is another mistake.
+        self.probe(misconception="")
+
+    def repeat_acknowledgements(self, restarted: Sequence[str]) -> None:
+        """Revoke a lease, restart these nodes, and repeat the cache's responses while the next append waits."""
+        self.start()
+        self.complete("get", to=HOLDER)
+        fetches = len(self.messages([HOLDER], [ORIGIN]))
+        self.complete("append")
+        earlier = self.messages([HOLDER], [ORIGIN])[fetches:]
+        for node in restarted:
+            self.restart(node)
+            self.wait(DEADLINE_S)
+        self.fill_and_isolate()
+        append = self.attempt("append", wait_s=0.02)
+        self.await_message(ORIGIN, HOLDER, append.called_s)
+        was_waiting = append.result is None
+        self.duplicate(earlier)
+        self.is_answered(append, PROMPT_S)
+        self.probe(misconception={"accepts_old_acknowledgement": was_waiting})
+
+    def repeat_fills(self, restarted: Sequence[str]) -> None:
+        """Revoke a lease, restart these nodes, and repeat the origin's responses while the cache waits for a fill."""
+        self.start()
+        self.complete("get", to=HOLDER)
+        earlier = self.messages([ORIGIN], [HOLDER])
+        self.complete("append")
+        for node in restarted:
+            self.restart(node)
+        self.world.partition([ORIGIN, OTHER])
+        get = self.attempt("get", to=HOLDER, wait_s=0.02)
+        self.await_message(HOLDER, ORIGIN, get.called_s)
+        self.duplicate(earlier)
+        self.probe(misconception="")
+        self.overtake_fill_again(restarted)
+        if not restarted:
+            self.require_recovery()
 
     def lease_again(self, pause_s: float = 0.3, restarted: Sequence[str] = (), other_key: str = "") -> None:
         """Revoke a lease, grant the next one, and append while its holder is partitioned and old messages arrive.

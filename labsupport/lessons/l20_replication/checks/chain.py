@@ -298,18 +298,8 @@ class ChainCheck(StoreTrial):
 
     @situation("the chain changes while the tail is waiting for an update or for the state", requirement=3)
     def change_during_delay(self) -> None:
-        for spares, victim in itertools.product((0, 1), ("n1", "n2")):
-            self.start(3 - spares, spares=spares, settle_s=0.02)
-            self.complete("append")
-            fault = self.block(["n1", "n2"], ["n3"], hold=True)
-            self.master.extend()
-            self.wait(0.02)
-            self.attempt("append")
-            self.await_held(fault)
-            self.remove(victim)
-            self.attempt("get")
-            self.world.lift(fault)
-            self.finish()
+        for spares in (0, 1):
+            self.crash_while_tail_waits(spares)
         # Only the first update of all fits a new tail that has no state yet.
         self.start(1, spares=1)
         self.master.extend()
@@ -334,17 +324,7 @@ class ChainCheck(StoreTrial):
 
     @situation("a server misses configurations, including the first", requirement=3)
     def missed_configurations(self) -> None:
-        for server, from_start in (("n1", True), ("n2", True), ("n2", False)):
-            self.start(2, spares=1, settle_s=0.0 if from_start else 0.3)
-            fault = self.block([MASTER], [server])
-            self.wait(0.05)
-            self.master.extend()
-            self.wait(0.3)
-            self.attempt("append")
-            self.attempt("get")
-            self.attempt("append", to="n2")
-            self.world.lift(fault)
-            self.finish()
+        self.join_behind_uninformed_server()
         for delayed in ("news for the members", "news for the new tail"):
             self.start(1, joins_again=True)
             self.complete("append")
@@ -374,16 +354,8 @@ class ChainCheck(StoreTrial):
 
     @situation("the tail waits for minutes for an update or for the state", requirement=3)
     def long_absence(self) -> None:
-        for spares, running in ((0, "n1"), (1, "n2")):
-            self.start(2 - spares, spares=spares)
-            self.complete("append")
-            fault = self.block(["n1"], ["n2"])
-            self.master.extend()
-            self.attempt("append")
-            self.long_outage(running)
-            self.attempt("get")
-            self.world.lift(fault)
-            self.finish()
+        self.keep_tail_waiting(spares=0, running="n1")
+        self.keep_tail_waiting(spares=1, running="n2")
 
     @situation("many updates are lost on their way to the tail", requirement=3)
     def backlog(self) -> None:
@@ -448,6 +420,63 @@ class ChainCheck(StoreTrial):
             if parts == 1:
                 return
 
+    @situation("an update is held up while a server crashes, or is lost for minutes", requirement=4)
+    def stalled_update(self) -> None:
+        self.crash_while_tail_waits(spares=0)
+        self.keep_tail_waiting(spares=0, running="n1")
+
+    @situation("a server crashes while a new tail waits for the state", requirement=6)
+    def crash_before_state(self) -> None:
+        self.crash_while_tail_waits(spares=1)
+
+    @situation("a server misses configurations during a join", requirement=3)
+    def uninformed_server(self) -> None:
+        self.join_behind_uninformed_server()
+
+    @situation("a server learns of a join late, and clients send only appends", requirement=8)
+    def join_without_get(self) -> None:
+        # A get would end the join, and the next configuration could then repair a server that is stuck.
+        for server in names_of(3):
+            self.start(2, spares=1, settle_s=0.0)
+            fault = self.block([MASTER], [server])
+            self.wait(0.05)
+            self.master.extend()
+            self.wait(0.05)
+            self.world.lift(fault)
+            self.complete("append")
+            self.finish()
+
+    @situation("one new tail after another joins, and the first of them crashes", requirement=6)
+    def successive_joins(self) -> None:
+        self.start(1, spares=3)
+        for crashes in (True, False, False):
+            self.complete("append")
+            self.master.extend()
+            self.complete_join()
+            if crashes:
+                self.remove(self.master.servers[-1])
+        self.audit()
+
+    @situation("a server that has joined receives the state again after the next tail has joined", requirement=7)
+    def state_reaches_middle_server(self) -> None:
+        self.start(1, spares=2)
+        self.complete("append")
+        self.master.extend()
+        self.wait(ANNOUNCE_INTERVAL_S)
+        self.block([MASTER], ["n1"])  # The head keeps treating n2 as joining, so it may keep sending its state.
+        for _ in range(2):
+            self.clients.submit("get")
+            self.reach("the new tail answers", lambda: not self.master.joining)
+            self.master.extend()
+        # A state that takes the place of this lost update would leave n2 without the update that n3 needs.
+        loss = self.block(["n1"], ["n2"])
+        self.attempt("append", wait_s=0.02)
+        self.world.lift(loss)
+        self.wait(ANNOUNCE_INTERVAL_S)
+        self.world.end_faults()
+        self.finish()
+        self.audit()
+
     def start(self, length: int = 3, spares: int = 0, settle_s: float = 0.3, *, joins_again: bool = False) -> None:
         servers = names_of(length + spares + (len(FATES) if joins_again else 0))
         self.create({MASTER: StandIn, **dict.fromkeys(servers, self.kind)})
@@ -477,6 +506,47 @@ class ChainCheck(StoreTrial):
             about=[self.master.joining, Deadline()],
             requirement=PROGRESS_REQUIREMENT,
         )
+
+    def crash_while_tail_waits(self, spares: int) -> None:
+        """Crash each of the tail's predecessors while its messages are delayed. With a spare, the tail is joining."""
+        for victim in ("n1", "n2"):
+            self.start(3 - spares, spares=spares, settle_s=0.02)
+            self.complete("append")
+            fault = self.block(["n1", "n2"], ["n3"], hold=True)
+            self.master.extend()
+            self.wait(0.02)
+            self.attempt("append")
+            self.await_held(fault)
+            self.remove(victim)
+            self.attempt("get")
+            self.world.lift(fault)
+            self.finish()
+
+    def keep_tail_waiting(self, spares: int, running: str) -> None:
+        """Lose the messages to the tail for minutes. With a spare, the tail is joining."""
+        self.start(2 - spares, spares=spares)
+        self.complete("append")
+        fault = self.block(["n1"], ["n2"])
+        self.master.extend()
+        self.attempt("append")
+        self.long_outage(running)
+        self.attempt("get")
+        self.world.lift(fault)
+        self.finish()
+
+    def join_behind_uninformed_server(self) -> None:
+        """Add a tail and send commands while one member receives no configurations."""
+        for server, from_start in (("n1", True), ("n2", True), ("n2", False)):
+            self.start(2, spares=1, settle_s=0.0 if from_start else 0.3)
+            fault = self.block([MASTER], [server])
+            self.wait(0.05)
+            self.master.extend()
+            self.wait(0.3)
+            self.attempt("append")
+            self.attempt("get")
+            self.attempt("append", to="n2")
+            self.world.lift(fault)
+            self.finish()
 
     def play_joins(self, delayed: str) -> None:
         """Add one tail after another, so that servers repeat a handover with state and messages left over.

@@ -46,6 +46,7 @@ class Lap:
         is_informed: Whether it receives the views, or else only the primary's messages at first.
         restarts: Whether it restarts before it returns, and thus may number its messages again.
         has_backup: Whether it has a backup as soon as it is promoted.
+        has_duplicates: Whether old messages and views arrive again meanwhile.
     """
 
     leaver: str
@@ -55,6 +56,7 @@ class Lap:
     is_informed: bool = True
     restarts: bool = False
     has_backup: bool = True
+    has_duplicates: bool = True
 
 
 class ScriptedViews(Observer):
@@ -516,6 +518,26 @@ class PrimaryBackupCheck(StoreTrial):
         self.wait(0.2)
         self.finish()
 
+    @situation("a former backup with an outdated state becomes the backup again", requirement=2)
+    def outdated_backup(self) -> None:
+        self.start(count=2)
+        self.complete("append")
+        self.change_view("n1", None)
+        self.complete("append")
+        self.append_without_result()
+        self.change_view("n1", "n2")
+        self.fail_over()
+
+    @situation("servers are deposed with commands in flight, return as the backup and are promoted", requirement=2)
+    def deposed_in_turn(self) -> None:
+        lap = Lap("primary", has_duplicates=False)
+        self.start(count=2)
+        self.complete("append")
+        self.play_lap(dataclasses.replace(lap, stall_s=LONG_STALL_S))
+        self.play_lap(dataclasses.replace(lap, stalled="backup", is_informed=False, has_backup=False))
+        self.play_lap(dataclasses.replace(lap, is_brief=True))
+        self.fail_over()
+
     def start(self, count: int = 3, backup: str | None = "n2") -> None:
         self.servers = names_of(count)
         self.create({VIEWS: StandIn, **dict.fromkeys(self.servers, self.kind)})
@@ -581,7 +603,14 @@ class PrimaryBackupCheck(StoreTrial):
         assert backup is not None
         members = {"primary": (primary, backup), "backup": (backup, primary)}
         leaver, stayer = members[lap.leaver]
+
+        def repeat(packets: Sequence[Packet]) -> None:
+            if lap.has_duplicates:
+                self.repeat(packets)
+
         stall = self.strand_commands(*members[lap.stalled], lap.stall_s)
+        if lap.stalled == "primary":
+            repeat(self.distinct_messages([backup], [primary]))
         # Each way of missing a part of the return is a reason not to acknowledge its view.
         obstacle = self.block([stayer if lap.is_informed else VIEWS], [leaver])
         self.views.announce(stayer, None)
@@ -597,22 +626,22 @@ class PrimaryBackupCheck(StoreTrial):
         self.views.announce(stayer, leaver)
         self.wait(NEWS_S)
         self.world.lift(stall)
-        self.repeat(earlier)
+        repeat(earlier)
         is_early = self.wait_until(lambda: self.views.is_acknowledged, NEWS_S)
         self.world.lift(obstacle)
         if not is_early:  # Otherwise, a further command could repair an incomplete backup.
             self.require_acknowledgement()
             transfer = self.distinct_messages([stayer], [leaver])
-            self.repeat(late_views)
+            repeat(late_views)
             self.complete("append")
-            self.repeat(transfer)
+            repeat(transfer)
         self.promote(backup=stayer if lap.has_backup else None)
         self.finish()
         if not lap.has_backup:
             self.change_view(leaver, stayer)
 
     def strand_commands(self, sender: str, receiver: str, stall_s: float) -> Interference:
-        """Delay the messages of one member, send commands, and let the backup's old acknowledgements arrive again."""
+        """Delay the messages of one member, and send commands."""
         primary = self.views.primary
         fault = self.block([sender], [receiver], hold=True)
         self.clients.submit("append", retries=False)
@@ -622,8 +651,6 @@ class PrimaryBackupCheck(StoreTrial):
             self.clients.submit("append", key, to=primary)
         self.wait(stall_s)
         self.await_held(fault)
-        if sender == primary:
-            self.repeat(self.distinct_messages([receiver], [primary]))
         return fault
 
     def promote(self, backup: str | None) -> None:
