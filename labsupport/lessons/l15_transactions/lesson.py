@@ -146,6 +146,8 @@ LESSON = Lesson(
                         "a vote is slow",
                         "an abort overtakes its Prepare",
                         "a participant misses the decision",
+                        "random bookings of free items, on a network that loses nothing",
+                        "random bookings while one participant stays unreachable",
                     ],
                     requirements=[6, 7],
                     question="`Prepare` for t1 arrives twice: how does your hotel vote the second time, when room 7 is "
@@ -165,24 +167,32 @@ LESSON = Lesson(
                         "a node crashes while it saves its state",
                         "the client retries while a presumed abort is in transit",
                         "the coordinator crashes while one participant lacks the decision",
+                        "all nodes restart after an abort, and the items are booked again",
+                        "an aborted transaction is repeated after many others and a restart",
+                        "a Prepare or a Vote arrives just after each timeout",
                     ],
                     question="The hotel votes yes on t1 and restarts: is room 7 still held, and what makes it inquire "
                     "again? A restarted coordinator has no record of t1 when that inquiry arrives. Which answer is "
-                    "safe, and what keeps a retried `Book` from contradicting it?",
+                    "safe, and what keeps a retried `Book` from contradicting it? The airline aborts t2, frees seat 3 "
+                    "and restarts: who holds the seat according to its disk?",
                     passage="Recovery in two-phase commit",
                     hint="Save each vote with its item, and each decision, before you send it. At startup, load them "
                     "and resume the inquiries. An inquiry about a transaction that the coordinator has forgotten "
                     "decides abort. Route every outcome through one method that saves the first decision and then "
-                    "sends it.",
+                    "sends it. Save aborts and released locks too, and never discard a decision.",
                 ),
                 "Long outages and random faults": StagePlan(
                     "hardening",
-                    question="The airline aborts t2, frees seat 3 and restarts: who holds the seat according to its "
-                    "disk? The hotel is prepared for t1 and partitioned for minutes. Is it still inquiring afterward, "
-                    "and does the coordinator still know the outcome?",
+                    [
+                        "the coordinator is down for minutes while a participant is in doubt",
+                        "random crashes, partitions and message faults",
+                        "random faults, after which all nodes restart and every item is booked again",
+                    ],
+                    question="The hotel is prepared for t1 and partitioned for minutes. Is it still inquiring "
+                    "afterward, and does the coordinator still know the outcome?",
                     passage="Recovery in two-phase commit",
-                    hint="Save aborts and released locks too. Never discard a decision, and never stop sending "
-                    "inquiries while you are prepared.",
+                    hint="Never stop sending inquiries while you are prepared. Save each change before you send a "
+                    "message that depends on it.",
                 ),
             },
         ),
@@ -524,6 +534,7 @@ LESSON = Lesson(
                         "a charge is declined",
                         "a charge arrives after its refund",
                         "the payment service crashes",
+                        "random charges, refunds and crashes with several customers",
                     ],
                     requirements=[1, 2, 3, 4, 5],
                     question='`RefundAccount("o1")` names no customer and no amount, so where does your service find '
@@ -536,7 +547,11 @@ LESSON = Lesson(
                 ),
                 "Steps and compensations": StagePlan(
                     "idea",
-                    ["every step succeeds", "a service declines its step"],
+                    [
+                        "every step succeeds",
+                        "a service declines its step",
+                        "one customer places two equal orders, at once or far apart",
+                    ],
                     requirements=[6, 7, 10],
                     question="The lesson's `OneOrder` awaits one step and ignores its result. For o2 of the Example, "
                     "which request comes next after each step if `ok` is True, and which if it is False? What must you "
@@ -555,6 +570,7 @@ LESSON = Lesson(
                         "a step succeeds, but its responses are lost for a long time",
                         "the order is shipped, but the responses are lost for a long time",
                         "a service is unreachable during compensation",
+                        "random orders while one service does not respond",
                     ],
                     requirements=[8],
                     question="`SubmitOrder` for o1 arrives twice: how many sagas do you start? Its `ChargeAccount` "
@@ -566,23 +582,32 @@ LESSON = Lesson(
                 ),
                 "Crash recovery": StagePlan(
                     "idea",
-                    ["the orchestrator crashes", "the orchestrator crashes during an outage"],
+                    [
+                        "the orchestrator crashes",
+                        "the orchestrator crashes during an outage",
+                        "the orchestrator crashes directly after it has given up on a step",
+                    ],
                     requirements=[9],
                     question="The orchestrator restarts just after sending `ReserveStock` for o1, and the client never "
                     "retries. Which of your methods still runs? What must it find on disk to build the order's "
-                    "remaining requests?",
+                    "remaining requests? If it restarts while it is canceling o1, does its saved state tell it to "
+                    "cancel or to carry on?",
                     passage="Designing the steps of a saga",
                     hint="Save each order's fields and its next step before you send that step's request. In "
-                    "`on_start`, load the orders, and resume each unfinished one with `ctx.spawn`.",
+                    "`on_start`, load the orders, and resume each unfinished one with `ctx.spawn`. Save the "
+                    "decision to cancel before you act on it, also after a timeout.",
                 ),
                 "Long outages and random faults": StagePlan(
                     "hardening",
+                    [
+                        "a service is unreachable for minutes after the payment",
+                        "random crashes, partitions and message faults",
+                        "random faults, after which all nodes restart and the orders are repeated",
+                    ],
                     question="The payment service is down for minutes while o1 needs its refund. Does the refund still "
-                    "reach it once it is back? If your orchestrator restarts while it is canceling o1, does its saved "
-                    "state tell it to cancel or to carry on?",
+                    "reach it once it is back?",
                     passage="Designing the steps of a saga",
-                    hint="Never give up on shipping or on a compensation. Save the decision to cancel before you act "
-                    "on it, also after a timeout.",
+                    hint="Never give up on shipping or on a compensation.",
                 ),
             },
         ),

@@ -256,6 +256,12 @@ LESSON = Lesson(
                 ),
                 "High loads and long outages": StagePlan(
                     "hardening",
+                    [
+                        "at the highest load, a quarter of the first attempts are refused after a healthy period",
+                        "a slow database has a long outage after a healthy period, and then short ones",
+                        "queries are lost in bursts, while slow queries still succeed",
+                        "random loads, latencies and patterns of failure",
+                    ],
                     question="Your bucket is full, and 800 requests arrive in ten seconds: can it pay for more than "
                     "the 180 retries that are allowed? A long outage ends just after a failed probe: how long is it "
                     "until your next one?",

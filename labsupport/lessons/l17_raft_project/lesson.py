@@ -130,6 +130,7 @@ LESSON = Lesson(
                         "a client sends a request to a follower",
                         "a group has a single server",
                         "two groups share a network",
+                        "several clients send the same compare-and-set at once",
                     ],
                     requirements=[1, 2, 3, 6, 9],
                     question="The leader of three servers has appended a client's write at index 1, and n2 responds "
@@ -147,6 +148,12 @@ LESSON = Lesson(
                         "an isolated leader receives requests",
                         "a follower that lacks committed entries campaigns first",
                         "a server with a longer but older log campaigns first",
+                        "a request with a high commit index ends before a follower's uncommitted entries",
+                        "a server with uncommitted entries rejoins an idle leader",
+                        "a leader is deposed while its entry is still being replicated",
+                        "a new leader receives a read before it knows the commit index",
+                        "a candidate, and a follower that has missed the election, receive requests",
+                        "a deposed leader receives commands that would not change its outdated store",
                     ],
                     requirements=[4, 5, 7, 8],
                     question="An isolated leader holds Ann's write at index 2 in term 1, while its successor commits "
@@ -161,6 +168,21 @@ LESSON = Lesson(
                 ),
                 "Old messages and earlier terms": StagePlan(
                     "idea",
+                    [
+                        "a server's uncommitted entries are replaced, and it becomes the leader",
+                        "old AppendEntries messages arrive again",
+                        "an entry is overwritten on its leader, and then committed from a follower's log",
+                        "a re-elected leader replicates entries of its earlier term (figure 8)",
+                        "a re-elected leader receives acknowledgements from its earlier term",
+                        "a leader of four or five keeps only one follower, whose messages arrive twice",
+                        "a leader is deposed twice, and receives a read and the responses from its first term",
+                        "a server with conflicting entries receives other parts of the leader's log",
+                        "an idle leader repairs 40 conflicting entries",
+                        "clients send random commands to the key-value store",
+                        "the connected majority changes at random",
+                        "three servers under random requests and network faults",
+                        "two, four or five servers under random requests and network faults",
+                    ],
                     requirements=[5, 6],
                     question="In the Example's last row, the follower already has `a` with the same term: what does "
                     "your code do to `b`? The leader of term 4 receives a success from term 2: does a match index "

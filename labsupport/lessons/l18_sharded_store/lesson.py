@@ -133,6 +133,7 @@ LESSON = Lesson(
                         "a client loses the response and retries at the other router",
                         "a duplicate arrives after the client's next request",
                         "a group restarts from a snapshot, and a client retries",
+                        "different requests append the same value",
                     ],
                     requirements=[1, 7],
                     question="In the Example, c1's append reaches the group's log twice, through r1 and r2. What in "
@@ -145,6 +146,20 @@ LESSON = Lesson(
                 ),
                 "Stale configurations and outages": StagePlan(
                     "idea",
+                    [
+                        "a request arrives before any group has joined",
+                        "one group is down",
+                        "the controller is down",
+                        "a router has a stale configuration",
+                        "a router with a stale configuration reads after an append at the new owner",
+                        "a stale router's group has left and is shut down",
+                        "the leader of three replicas crashes",
+                        "the controller and one group are down for a long time",
+                        "the configuration changes after a long time without requests",
+                        "random requests, crashes and network faults",
+                        "random requests with repeated values, while the nodes that they do not need stay down",
+                        "a minority of the replicas is partitioned, and later down",
+                    ],
                     requirements=[2, 3, 4, 5, 6, 7],
                     question="The shard of `x` moves from g1 to g2, and r1 still sends an append to g1. How can g1's "
                     "`apply`, which cannot send messages, have learned of the move? If r1 must keep working while the "
@@ -265,6 +280,7 @@ LESSON = Lesson(
                         "clients keep appending while their shard moves over a slow link",
                         "a client retries an append after its shard has moved",
                         "a shard brings an older session to a group that has a newer one",
+                        "different requests append the same value",
                     ],
                     requirements=[2],
                     question="g1 applied the append, and the client's retry reaches g2. How would g1 have answered "
@@ -274,6 +290,23 @@ LESSON = Lesson(
                 ),
                 "Faults and cleanup": StagePlan(
                     "idea",
+                    [
+                        "a migration waits for a group that is down, while clients use other shards",
+                        "a group misses several configurations",
+                        "a shard moves back and forth, and old messages are delivered again",
+                        "the handoff is interrupted at each message, and both groups restart from snapshots",
+                        "the new owner restarts from a snapshot, and clients retry",
+                        "the old owner deletes a shard that it has handed over",
+                        "the new owner's messages are lost until the configuration has changed again",
+                        "a group joins or leaves while one of its two partners is down",
+                        "a group hands over all ten shards at once, and is then shut down",
+                        "a migration waits for half a minute",
+                        "a minority of the replicas is partitioned, and later down",
+                        "random requests, configuration changes and faults",
+                        "random requests, configuration changes and faults, with three replicas per group",
+                        "random requests with repeated values, while the nodes that they do not need stay down",
+                        "a shard returns to a group and leaves again, while its first handoff is unconfirmed",
+                    ],
                     requirements=[4, 5, 6, 7],
                     question="Configuration 8 moves shard 3 from g1 to g2, and g1's agent restarts after the freeze: "
                     "where does it find the unfinished transfer? What must g2's response prove before g1 deletes its "
@@ -396,6 +429,8 @@ LESSON = Lesson(
                         "single-key reads run at each step of a commit",
                         "a read-only transaction runs at each step of a commit",
                         "two transactions each read the key that the other appends to",
+                        "a transaction commits at each step of a read-only transaction",
+                        "single-key reads run at each step of a transaction with several keys in each group",
                     ],
                     requirements=[2, 4, 5],
                     question="The Example's writer has appended to `x` in g1, but not yet to `y`. What would g2 need "
@@ -409,6 +444,41 @@ LESSON = Lesson(
                 ),
                 "Recovery": StagePlan(
                     "idea",
+                    [
+                        "the messages of a finished transaction are delivered again",
+                        "the router's messages are delayed for three seconds at each step",
+                        "the router's messages are delayed at each step, until the groups start to recover",
+                        "all messages are delayed for three seconds at each step, and the router's arrive first",
+                        "a participant is partitioned for three seconds at each step",
+                        "the router crashes at each step, and the client never retries",
+                        "the router crashes at each step, and the client retries at the other router",
+                        "a client loses the response to a transaction, and retries after another one",
+                        "single-key reads and then appends run at each step of a commit",
+                        "both participants restart from snapshots at each step",
+                        "the router crashes permanently at each step, and both participants restart from snapshots",
+                        "the router crashes permanently at each step, and the transaction's shards move to another group",
+                        "the transaction's shards move to another group at each step",
+                        "the router crashes at each step, and both participants leave and are shut down",
+                        "other requests run at each step of a transaction on three groups",
+                        "the controller and an uninvolved group are down",
+                        "the router crashes permanently at each step of a transaction on three groups",
+                        (
+                            "the router crashes at each step of a transaction on three groups, and reads run during "
+                            "the recovery"
+                        ),
+                        "the router crashes permanently at each step, and other keys of the same shards are used",
+                        (
+                            "the router crashes permanently at each step, and the participants are partitioned for a "
+                            "long time"
+                        ),
+                        "the messages of the client's previous transaction are delivered again at each step",
+                        "a stale router receives a transaction for a group that has left and is shut down",
+                        "the router stalls at each step, until only one group knows of the recovery",
+                        "random transactions, configuration changes and faults",
+                        "random transactions, configuration changes and faults, with three replicas per group",
+                        "random requests with repeated values, while the nodes that they do not need stay down",
+                        "random requests and faults in the middle of a random transaction",
+                    ],
                     requirements=[3, 4, 6, 7, 8],
                     question="The Example's writer has appended to `x` and still locks `y` when its router and its "
                     "client disappear. What must g2's agent find with that lock to finish the transaction? If the "

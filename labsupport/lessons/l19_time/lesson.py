@@ -319,6 +319,7 @@ LESSON = Lesson(
                         "a client reads old versions while a write waits",
                         "a read arrives during a commit wait",
                         "a write arrives after a read from a client with a fast clock",
+                        "many reads wait at once",
                     ],
                     requirements=[4, 5],
                     question="A read of `x` at 120 arrives during `[100, 114]`, and a write of `x` follows 1 ms later. "
@@ -330,6 +331,17 @@ LESSON = Lesson(
                 ),
                 "Equal timestamps, retries and restarts": StagePlan(
                     "hardening",
+                    [
+                        "several writes to one key arrive together, and the clock steps backward",
+                        "a write is retried during and after its wait",
+                        "a shard restarts during a commit wait",
+                        "a shard crashes at each of its saves",
+                        "a shard crashes as soon as a client has learned of a write",
+                        "writes keep arriving after a read, a backward clock step and a restart",
+                        "clients read and retry old writes after many others, and after weeks",
+                        "a forward clock step lets a read or a retry overtake a waiting write, and the shard crashes",
+                        "random requests, error bounds, clock steps and crashes",
+                    ],
                     requirements=[3, 7],
                     question="w1 and w2 both write `x` while `latest` is 114: what could your shard consult to avoid a "
                     "second 114? w1 is retried when `latest` is 300: where do you look up its timestamp? Is it still "

@@ -140,8 +140,8 @@ LESSON = Lesson(
                     passage="Primary-backup replication",
                     hint="Treat a view as a series of steps: the transfer of the data and the sessions, and then one "
                     "queued command after another. Resend the current step on each tick, and let the backup "
-                    "acknowledge duplicates again. Only when an acknowledgement matches the step, acknowledge the "
-                    "view, or apply the command and reply. A new view restarts the steps.",
+                    "acknowledge duplicates again. Only when an acknowledgement matches the view and the step, "
+                    "acknowledge the view, or apply the command and reply. A new view restarts the steps.",
                 ),
                 "Deposed primaries": StagePlan(
                     "idea",
@@ -333,10 +333,12 @@ LESSON = Lesson(
                     requirements=[5, 6],
                     question='n4 joins a chain that holds `"ab"` after two updates. What does your n4 answer to a '
                     "get, and which field of `Chain` could warn it? Besides the data, what does it need to accept "
-                    'update 3, and to recognize a retry of `"b"`?',
+                    'update 3, and to recognize a retry of `"b"`? If n3 crashes before n4 has any state, which '
+                    "server sends it?",
                     passage="Chain replication",
-                    hint="Send the data, the sessions and the last update's number to a successor that is joining. It "
-                    "does nothing until it has installed them, and the former tail stops answering.",
+                    hint="Keep sending the data, the sessions and the last update's number while your successor is "
+                    "joining. It does nothing until it has installed them from its predecessor, and the former tail "
+                    "stops answering. A server may have missed any earlier configuration, including the first.",
                 ),
                 "Late duplicates and combined faults": StagePlan(
                     "hardening",
@@ -352,11 +354,9 @@ LESSON = Lesson(
                     ],
                     requirements=[7],
                     question='The new tail n4 has reached `"abc"` when its `ChainState` with `"ab"` arrives again: '
-                    "what does it hold afterward? What does your server do with `Chain` 1 after `Chain` 2? If n3 "
-                    "crashes before n4 has any state, which server sends it?",
+                    "what does it hold afterward? What does your server do with `Chain` 1 after `Chain` 2?",
                     passage="Chain replication",
-                    hint="Ignore old configurations, and install a state only once. A server can crash during a join, "
-                    "so keep resending the state while your successor is joining.",
+                    hint="Ignore old configurations, and install a state only once, even if a later one is newer.",
                 ),
             },
             requirements=(
@@ -498,7 +498,8 @@ LESSON = Lesson(
                     passage="Cache coherence with leases",
                     hint="Before a fetch, note the time and the key's count of invalidations. Count the lease from "
                     "that time, and store the fill only if the count is unchanged. Let the origin count the waiting "
-                    "appends per key, and grant no lease while there are any.",
+                    "appends per key, and grant no lease while there are any. Invalidate with `ctx.rpc`, so that an "
+                    "old acknowledgement cannot count.",
                 ),
                 "Drift and restarts": StagePlan(
                     "hardening",
@@ -521,8 +522,7 @@ LESSON = Lesson(
                     "does it need from its disk to answer a retry of an earlier append?",
                     passage="Cache coherence with leases",
                     hint="Let the origin honor each lease about 1.2 times as long as the cache uses it. Save the data "
-                    "and the sessions before you reply, and delay appends for that longer term after every start. "
-                    "Invalidate with `ctx.rpc`, so that an old acknowledgement cannot count.",
+                    "and the sessions before you reply, and delay appends for that longer term after every start.",
                 ),
             },
             requirements=(

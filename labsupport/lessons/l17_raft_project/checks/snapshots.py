@@ -6,7 +6,13 @@ import functools
 from typing import ClassVar
 
 from labsupport.checks.run import situation
-from labsupport.lessons.l17_raft_project.checks.group import COMMIT_ANNOUNCED_S, CRASH_POINTS, ELECTION_WINDOW_S, Group
+from labsupport.lessons.l17_raft_project.checks.group import (
+    COMMIT_ANNOUNCED_S,
+    CRASH_POINTS,
+    ELECTION_WINDOW_S,
+    ROUND_TRIP_S,
+    Group,
+)
 from labsupport.lessons.l17_raft_project.checks.milestone import Milestone
 from labsupport.lessons.l17_raft_project.checks.monitor import FIELD_TYPES, LOG_START, Position
 from labsupport.lessons.l17_raft_project.checks.random_faults import (
@@ -479,3 +485,28 @@ class SnapshotCheck(Milestone):
         self.run_random_plan(self.random.choice([2, 3, 3, 4]), "Compacting", SESSION_REQUESTS)
         self.probe_promises("Compacting")
         self.probe_snapshot_inside_stale_log("Compacting")
+
+    @situation("the leader compacts its log again before a follower's acknowledgement of a snapshot", requirement=3)
+    def compaction_overtakes_acknowledgement(self) -> None:
+        group = self.start(3, "Compacting")
+        leader, follower, laggard = group.elect()
+        self.world.hold_timers(laggard)  # An election would replace the leader that sends the snapshot.
+        self.world.partition([leader, follower])
+        group.append([leader, follower], count=ENTRIES_TO_FORCE_SNAPSHOT)
+        # The next entries commit only after the snapshot has arrived, and before the leader learns of that.
+        commit = self.world.hold(what=f"the messages from {follower}", selects=lambda packet: packet.sender == follower)
+        acknowledgement = self.world.hold(
+            what=f"the acknowledgements of {laggard}",
+            selects=lambda packet: packet.sender == laggard and bool(packet.fields.get("success")),
+        )
+        self.world.heal()
+        group.submit(leader, SMALL_THRESHOLD + 1)
+        group.reach(SNAPSHOT_GOAL, lambda: acknowledgement.held, timeout_s=2 * COMMIT_ANNOUNCED_S)
+        loss = self.world.drop(what=f"the messages to {laggard}", selects=lambda packet: packet.receiver == laggard)
+        self.world.lift(commit)
+        group.wait(2 * ROUND_TRIP_S)
+        self.world.lift(acknowledgement, loss)
+        group.wait(COMMIT_ANNOUNCED_S)
+        self.world.release_timers(laggard)
+        # More appends would lead to another snapshot, which could repair the follower.
+        group.expect_applied()

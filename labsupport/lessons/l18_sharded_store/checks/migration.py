@@ -10,12 +10,13 @@ from labsupport.checks.run import situation
 from labsupport.lessons.l18_sharded_store.checks.model_scripts import BRIEF_WAIT_S, CLEANUP_S, SETTLE_S
 from labsupport.lessons.l18_sharded_store.checks.random_scripts import Mix
 from labsupport.lessons.l18_sharded_store.checks.store_trial import TOUR_STEP_S, StoreTrial
-from labsupport.lessons.l18_sharded_store.contract import AGENT, CONTROLLER, NUM_SHARDS, shard_of
+from labsupport.lessons.l18_sharded_store.contract import AGENT, CONTROLLER, NUM_SHARDS, group_of, shard_of
 from labsupport.lessons.l18_sharded_store.deployment import LOADER, key_in, neighbor_of
 from labsupport.lessons.l18_sharded_store.failures import INCONSISTENT, MISSING_DATA, StoreFailed, Symptom
 from labsupport.lessons.l18_sharded_store.network import Tripwire
 from labsupport.node.faults import Link
 from labsupport.sim.evidence import Last
+from labsupport.sim.scripted import Packet
 
 SLOW_LINK = Link(delay_ms=50.0, distribution="constant")
 EARLY_CLEANUP_S = 0.5
@@ -352,6 +353,29 @@ class MigrationCheck(StoreTrial):
             self.send_on_tour(key, returns=returns)
             store.retry(call, ["r2"])
             store.verify()
+
+    @situation("a shard returns to a group and leaves again, while its first handoff is unconfirmed", requirement=4)
+    def second_stay(self) -> None:
+        store = self.deploy("g1", "g2", "g3")
+        key = self.written_key("g1")
+
+        def is_inquiry(packet: Packet) -> bool:
+            ends = (group_of(packet.sender), group_of(packet.receiver))
+            return ends == ("g1", "g2") and packet.in_reply_to is None
+
+        def is_appended() -> bool:
+            call = store.start(self.append(key))
+            return store.run_until(lambda: call.is_done, SETTLE_S)
+
+        # A new owner can still fetch the shard, but g1 cannot find out that it may delete its frozen copy.
+        loss = store.world.drop(what="the requests from g1 to g2", selects=is_inquiry)
+        for group in ("g2", "g3", "g1", "g3"):
+            self.move(key, group)
+            store.sleep(TOUR_STEP_S)
+            if not is_appended():  # A design that pushes the shard has to wait until the fault ends.
+                break
+        store.world.lift(loss)
+        store.verify()
 
     def move_again(self, key: str, group: str) -> None:
         """Move a shard to one of its former owners, and stall the handoff while old messages and a read arrive."""

@@ -449,9 +449,11 @@ class ChainCheck(StoreTrial):
     @situation("one new tail after another joins, and the first of them crashes", requirement=6)
     def successive_joins(self) -> None:
         self.start(1, spares=3)
-        for crashes in (True, False, False):
+        for delayed, crashes in (("state", True), ("news for the new tail", False), ("news for the members", False)):
             self.complete("append")
-            self.master.extend()
+            fault = self.begin_join(delayed)
+            self.world.lift(fault)
+            self.finish()
             self.complete_join()
             if crashes:
                 self.remove(self.master.servers[-1])
@@ -556,7 +558,9 @@ class ChainCheck(StoreTrial):
         with self.citing(LINEARIZABLE, "stale", "conflict"):
             self.complete_join()
             for fate in FATES:
+                earlier = self.distinct_messages(self.world.servers, self.master.servers)
                 fault = self.begin_join(delayed)
+                self.repeat(earlier)
                 *members, tail = self.master.servers
                 if fate == "fails while joining":
                     self.remove(tail)
@@ -576,10 +580,9 @@ class ChainCheck(StoreTrial):
             self.audit()
 
     def begin_join(self, delayed: str) -> Interference:
-        """Add a tail, delay one kind of the join's messages, and send old messages and commands meanwhile."""
+        """Add a tail, delay one kind of the join's messages, and send commands meanwhile."""
         members = self.master.servers
         tail = self.master.spares[0]
-        earlier = self.distinct_messages(self.world.servers, members)
         senders, receivers = {
             "state": (members, [tail]),
             "responses": ([tail], members),
@@ -591,7 +594,6 @@ class ChainCheck(StoreTrial):
         self.wait(ANNOUNCE_INTERVAL_S)
         for op, server in (("append", tail), ("append", members[0]), ("get", members[-1]), ("get", tail)):
             self.attempt(op, to=server, wait_s=0.02)
-        self.repeat(earlier)
         return fault
 
     def crash_during_appends(self, victim: str, count: int) -> None:

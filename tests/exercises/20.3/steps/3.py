@@ -80,6 +80,8 @@ class ChainServer(Node):
             ctx.send(self.predecessor, TailAck(message.index))
 
     def on_chain_state(self, message, sender, ctx):
+        if sender != self.predecessor:
+            return
         self.applied = message.index
         self.data = message.data
         self.sessions = message.sessions
