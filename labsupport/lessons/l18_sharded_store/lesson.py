@@ -456,7 +456,10 @@ LESSON = Lesson(
                         "single-key reads and then appends run at each step of a commit",
                         "both participants restart from snapshots at each step",
                         "the router crashes permanently at each step, and both participants restart from snapshots",
-                        "the router crashes permanently at each step, and the transaction's shards move to another group",
+                        (
+                            "the router crashes permanently at each step, and the transaction's shards move to "
+                            "another group"
+                        ),
                         "the transaction's shards move to another group at each step",
                         "the router crashes at each step, and both participants leave and are shut down",
                         "other requests run at each step of a transaction on three groups",

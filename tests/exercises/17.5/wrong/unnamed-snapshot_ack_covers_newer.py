@@ -6,7 +6,7 @@ edited_answer(
     globals(),
     "exercises/17/right/rpc_on_heartbeats.py",
     (
-        "            self.match[peer] = max(self.match.get(peer, 0), reach)\n",
-        "            reach = self.offset if isinstance(request, InstallSnapshot) else reach\n            self.match[peer] = max(self.match.get(peer, 0), reach)\n",
+        "max(self.match.get(peer, 0), reach)",
+        "max(self.match.get(peer, 0), self.offset if isinstance(request, InstallSnapshot) else reach)",
     ),
 )
