@@ -17,13 +17,13 @@ RELEASED = json.loads((TESTS / "releases" / "stages.json").read_bytes())
 
 
 @each_staged
-def test_the_stages_divide_the_cases_and_end_with_the_hardening(exercise):
+def test_the_stages_name_every_case_once_and_end_with_the_hardening(exercise):
     staircase = exercise._staircase
     cases = case_requirements(exercise)
     listed = [case for plan in staircase.plans for case in plan]
     assert len(set(listed)) == len(listed)
-    assert set(listed) <= set(cases)
-    assert set(listed) == set(cases) or not all(staircase.plans)
+    # A case that no stage names would fall into the last stage, whatever it tests.
+    assert set(listed) == set(cases)
     assert set(map(staircase.number_of, cases)) == set(range(1, len(staircase.plans) + 1))
     kinds = [plan.kind for plan in staircase.plans]
     assert kinds == sorted(kinds, key=list(WEIGHTS).index)

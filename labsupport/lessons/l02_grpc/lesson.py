@@ -373,6 +373,7 @@ LESSON = Lesson(
                         "a bidirectional stream that stays open",
                         "methods that set a status code, abort or raise an exception",
                         "two overlapping calls",
+                        "an unauthenticated client that opens a stream and sends no request",
                     ],
                     requirements=[3],
                     passage="Interceptors and metadata",
@@ -389,7 +390,6 @@ LESSON = Lesson(
                 "Handle unusual calls": StagePlan(
                     "hardening",
                     [
-                        "an unauthenticated client that opens a stream and sends no request",
                         "a call to a method that does not exist",
                         "a search for the token in the log and the printed output",
                         "a client that cancels a response stream",

@@ -406,7 +406,7 @@ LESSON = Lesson(
                 ),
                 "Replicate": StagePlan(
                     "idea",
-                    ["n2 takes over the messages of n1"],
+                    ["n2 takes over the messages of n1", "n2 restarts before it takes over the messages"],
                     requirements=[5],
                     passage="Building a replicated log",
                     question=(
@@ -422,11 +422,11 @@ LESSON = Lesson(
                 "Survive lost messages": StagePlan(
                     "idea",
                     [
-                        "n2 restarts before it takes over the messages",
                         "clients send while n1 cannot reach n2",
                         "replies from n2 are lost, then n1 restarts and later fails",
                         "delayed messages from n1 arrive after the failover",
                         "a node crashes while saving, and n1 later fails permanently",
+                        "a consumer keeps polling while replication messages are lost",
                     ],
                     requirements=[7],
                     passage="Building a replicated log",
@@ -465,7 +465,6 @@ LESSON = Lesson(
                         "n1 fails permanently",
                         "n2 restarts, then n1 fails permanently",
                         "a replication message is lost, later ones arrive, and n1 fails",
-                        "a consumer keeps polling while replication messages are lost",
                         "a client commits while n1 is partitioned from n2, and then n1 fails",
                         "a node crashes while saving a commit, and n1 later fails permanently",
                     ],

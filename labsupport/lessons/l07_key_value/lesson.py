@@ -79,6 +79,7 @@ LESSON = Lesson(
                         "another process builds the same ring",
                         "the nodes are listed in a different order",
                         "a sixth node is added",
+                        "twelve nodes with similar names are listed in a different order",
                     ],
                     requirements=[1, 2, 4],
                     question='On `small_ring`, the walk for `lime` starts at index 2, the pair `(85, "n2")`. Which '
@@ -89,10 +90,7 @@ LESSON = Lesson(
                 ),
                 "Balance the load": StagePlan(
                     "idea",
-                    [
-                        "the keys are balanced across five nodes",
-                        "twelve nodes with similar names are listed in a different order",
-                    ],
+                    ["the keys are balanced across five nodes"],
                     requirements=[3],
                     question="In the lesson's first ring, n1 owned 32 keys and n2 only two. What decides the size of "
                     "a node's share on your ring?",
@@ -205,6 +203,18 @@ LESSON = Lesson(
                 ),
                 "Overwrite a key": StagePlan(
                     "idea",
+                    [
+                        "two keys are written and then read on every node",
+                        "one node is down",
+                        "a partitioned node receives a read",
+                        "a read quorum includes a stale replica",
+                        "a node is partitioned right after acknowledging a write",
+                        "an outdated node coordinates a write",
+                        "a duplicate of an old write arrives late",
+                        "the clocks are skewed by a minute",
+                        "clients write zero and an empty string",
+                        "two keys are written concurrently",
+                    ],
                     requirements=[3, 4],
                     question="Find the old and the new value in the failing run. Which version does each carry, and "
                     "in which order do they reach each replica?",
@@ -227,7 +237,6 @@ LESSON = Lesson(
                     "idea",
                     [
                         "an unfinished write reaches only one replica",
-                        "two keys are written concurrently",
                         "three clients write concurrently, two of them through the same node",
                         "a node crashes while saving, and each node is partitioned in turn",
                         "crashes, partitions and message faults occur at random",
@@ -333,6 +342,16 @@ LESSON = Lesson(
                 ),
                 "Merge": StagePlan(
                     "idea",
+                    [
+                        "a newer version arrives",
+                        "an older version arrives late",
+                        "a concurrent version arrives",
+                        "a concurrent version has the same value",
+                        "one sibling has a longer history",
+                        "a new version replaces both siblings",
+                        "a new version replaces one of two siblings",
+                        "random merges without duplicates",
+                    ],
                     requirements=[2],
                     question="`{'ann': 2}` replaces `{'ann': 1}`, but not `{'ann': 1, 'bob': 1}`. Which comparison of "
                     "counters fails in the second case? When you test each version against all versions in both lists, "
@@ -446,6 +465,13 @@ LESSON = Lesson(
                 ),
                 "Survive network faults": StagePlan(
                     "idea",
+                    [
+                        "messages are reordered",
+                        "every message is duplicated",
+                        "a node is partitioned and then reconnects",
+                        "a partitioned node receives requests",
+                        "a partition heals a minute after the last update",
+                    ],
                     requirements=[1, 2, 3],
                     question="The `Totals` that n2 sent after its last `Add` was lost in the partition. What makes n2 "
                     "send anything once the network has healed? Why did the `HighScore` nodes agree although half of "

@@ -52,6 +52,7 @@ LESSON = Lesson(
                         "the lock expires and another process acquires it",
                         "the lock expires and another process on the same host acquires it",
                         "the lock expires and another process completes an update",
+                        "the lock expires many times in a row",
                     ],
                     requirements=[5],
                     question='Redis refuses Ann\'s `"ann1;"` because she has lost the lock, and the document is now '
@@ -59,14 +60,14 @@ LESSON = Lesson(
                     'at `"bob2;ann1;"`?',
                     passage="Atomic scripts",
                     hint="Let the script return whether it wrote. If it did not, start over: acquire the lock, read "
-                    "the document again, and apply `change` to that text.",
+                    "the document again, and apply `change` to that text. Set no limit on these attempts.",
                 ),
                 "Keep trying": StagePlan(
                     "hardening",
-                    ["the lock expires many times in a row", "another process holds the lock for several seconds"],
+                    ["another process holds the lock for several seconds"],
                     requirements=[2],
-                    question="Ann loses her lock twenty times in a row. Can any of your loops end before her change is "
-                    "written? If Bob instead holds the lock for several seconds, how long is your longest sleep?",
+                    question="Bob holds the lock for several seconds. Can Ann's loop end before he releases it? How "
+                    "long is her longest sleep?",
                     passage="Atomic scripts",
                     hint="Set no limit on the attempts, and keep the pause between them below a second.",
                 ),
@@ -302,14 +303,19 @@ LESSON = Lesson(
                 ),
                 "Respect other bookings": StagePlan(
                     "idea",
-                    ["one seat is taken and another is free", "another person books the seat concurrently"],
+                    [
+                        "one seat is taken and another is free",
+                        "another person books the seat concurrently",
+                        "people with similar names request similar seats",
+                    ],
                     requirements=[2, 3],
                     question="A plain `INSERT` from Bob for 12A overwrites Ann's row. Why would the lesson's "
                     "`BOOK_12A` not do that? If Ann and Bob each send a statement like `BOOK_12A` for the seat that "
                     "she already owns, what in the result shows which of them should get True?",
                     passage="Lightweight transactions",
                     hint="Add `IF NOT EXISTS`, and get the result with `one()`. If `applied` is false, the row names "
-                    "the seat's owner. Return whether the insert was applied or that owner is `person`.",
+                    "the seat's owner. Return whether the insert was applied or that owner is exactly `person`. Pass "
+                    "the seat and the person as parameters.",
                 ),
                 "Retry": StagePlan(
                     "idea",
@@ -324,13 +330,12 @@ LESSON = Lesson(
                 ),
                 "Handle edge cases": StagePlan(
                     "hardening",
-                    ["people with similar names request similar seats", "100 statements in a row fail"],
+                    ["100 statements in a row fail"],
                     requirements=[4],
                     question="Cassandra stays unavailable for a long time, and every attempt raises an error. Does "
                     "`book` ever stop trying, and does it know by then who has the seat?",
                     passage="Lightweight transactions",
-                    hint="Retry until you get a response. Pass the seat and the person as parameters, and compare "
-                    "names exactly.",
+                    hint="Set no limit on the attempts, and retry until you get a response.",
                 ),
             },
             requirements=(

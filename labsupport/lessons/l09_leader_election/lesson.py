@@ -61,6 +61,7 @@ LESSON = Lesson(
                         "the leader is paused and later resumes",
                         "the network is partitioned and then heals",
                         "random crashes, pauses and partitions",
+                        "the leader crashes and restarts eight times",
                     ],
                     requirements=[2, 5],
                     question="n4 took over while n5 was away, and now each receives the other's `Coordinator`. Which "
@@ -73,10 +74,7 @@ LESSON = Lesson(
                 ),
                 "Limit traffic": StagePlan(
                     "hardening",
-                    [
-                        "the nodes send few messages once the cluster is stable again",
-                        "the leader crashes and restarts eight times",
-                    ],
+                    ["the nodes send few messages once the cluster is stable again"],
                     requirements=[6],
                     question="Each heartbeat of n5 goes to four peers. How many messages per second does that make "
                     "with your interval for `announce`? Do the other nodes send anything while n5 is healthy?",
@@ -187,7 +185,10 @@ LESSON = Lesson(
                 ),
                 "Campaign again": StagePlan(
                     "idea",
-                    ["another candidate takes over and later crashes"],
+                    [
+                        "another candidate takes over and later crashes",
+                        "a candidate is paused before each kind of request, and succeeds another leader",
+                    ],
                     requirements=[4, 6],
                     question="Ann resumes after Bob has taken over, and later Bob crashes. Which two calls can tell "
                     "her that token 7 is outdated, and where does your code go after each? Which line must she reach "
@@ -307,31 +308,36 @@ LESSON = Lesson(
                 ),
                 "Survive a partition": StagePlan(
                     "idea",
-                    ["a waiting candidate loses its connection", "the leader is partitioned from ZooKeeper"],
+                    [
+                        "a waiting candidate loses its connection",
+                        "the leader is partitioned from ZooKeeper",
+                        "a predecessor disappears before the watch is set",
+                        "the response to a read is lost",
+                    ],
                     requirements=[5, 6],
                     question="`get_children` raises `ConnectionLoss`, and kazoo reconnects a moment later. Is your "
                     "function still running by then? If the loop got another pass, which branch would it take with the "
                     "session intact, and which after the session has expired?",
                     passage="Connection loss and the lost `create` response",
                     hint="Catch `ConnectionLoss` and `SessionExpiredError` around the loop's body, and pause briefly. "
-                    "List the znodes before each unit of work, which shows whether you still have one.",
+                    "List the znodes before each unit of work, which shows whether you still have one. If `exists` "
+                    "returns None, list them again.",
                 ),
                 "Recognize your znode": StagePlan(
                     "idea",
-                    ["the response to create is lost", "a predecessor disappears before the watch is set"],
+                    ["the response to create is lost"],
                     requirements=[4],
                     question="ZooKeeper creates `n-0000000004` for you, but the response is lost. What does "
                     "`own_znode` hold on the next pass, and which branch runs? Which part of a znode's name can you "
                     "know before any response arrives?",
                     passage="Connection loss and the lost `create` response",
                     hint="Generate a unique ID once, and begin your znode's name with it. Look for that ID in each "
-                    "listing, and create a znode only if it is missing. If `exists` returns None, list the znodes "
-                    "again.",
+                    "listing, and create a znode only if it is missing.",
                     weight=2,
                 ),
                 "Resign reliably": StagePlan(
                     "hardening",
-                    ["the response to a read is lost", "connections break during create and delete"],
+                    ["connections break during create and delete"],
                     requirements=[7],
                     question="`work` has returned False, and your `delete` raises `ConnectionLoss`. Which branch does "
                     "the next pass of your loop take if the znode is still there, and which if it is gone?",

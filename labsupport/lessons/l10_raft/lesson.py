@@ -177,6 +177,7 @@ LESSON = Lesson(
                         "a candidate receives a response with a higher term",
                         "a leader receives a message with a higher term",
                         "one of five nodes is down and another is partitioned",
+                        "a node is compared with the rules of voting during a random conversation",
                     ],
                     requirements=[7],
                     question="n1 campaigns for term 2 in a cluster of five. It receives n2's vote twice, a denial from "
@@ -190,6 +191,13 @@ LESSON = Lesson(
                 ),
                 "Handle timers and restarts": StagePlan(
                     "hardening",
+                    [
+                        "granting a vote resets the election timer",
+                        "an unelectable candidate keeps requesting votes",
+                        "random crashes, partitions and message loss",
+                        "a node is compared with the rules during a random conversation",
+                        "a cluster suffers a random mix of faults, and only a majority recovers",
+                    ],
                     requirements=[6, 8],
                     question="A follower grants n2 its vote 1 ms before its own election timer expires: what does your "
                     "follower do next? A candidate of term 2 restarts as a follower: which of your tests stops a late "
@@ -343,6 +351,15 @@ LESSON = Lesson(
                 ),
                 "Commit entries": StagePlan(
                     "idea",
+                    [
+                        "a majority stores an entry from an earlier term (figure 8)",
+                        "no follower acknowledges the leader's entry",
+                        "two of four or five nodes store an entry",
+                        "a majority stores three of the leader's four entries",
+                        "clients send requests during crashes, partitions, message loss and duplication",
+                        "a node is compared with the rules during a random conversation",
+                        "a cluster suffers a random mix of faults, and only a majority recovers",
+                    ],
                     requirements=[6],
                     question="Which is the highest entry that a majority stores if `indexes` is `[7, 5, 4, 2]`? In the "
                     "run of `Hasty`, the leader of term 4 had entry A on a majority, and A was still lost. What about "
@@ -427,6 +444,17 @@ LESSON = Lesson(
                 ),
                 "Keep the log": StagePlan(
                     "idea",
+                    [
+                        "a follower stores and applies two entries",
+                        "a node restarts after truncating its log",
+                        "a node restarts after acknowledging entries",
+                        "an entry is replaced in a log that starts after a snapshot",
+                        "a leader appends a client's write",
+                        "a node crashes immediately before or after saving its log",
+                        "clients send requests while nodes crash often",
+                        "a node is compared with the rules during a random conversation",
+                        "a cluster suffers a random mix of faults, and only a majority recovers",
+                    ],
                     requirements=[1, 3, 4],
                     question="Compare `Forgetful.replace_entries_after` with your `set_term_and_vote`: which step does "
                     "it lack? A `Log` cannot be saved as it is, so what will `load_state` get back from the disk, and "
@@ -576,6 +604,14 @@ LESSON = Lesson(
                 ),
                 "Survive crashes and delays": StagePlan(
                     "idea",
+                    [
+                        "a delayed InstallSnapshot is older than the node's state",
+                        "a node crashes while saving its own snapshot or the leader's",
+                        "a follower catches up after a long partition while nodes crash",
+                        "a delayed InstallSnapshot is newer than the node's snapshot but older than its state",
+                        "a node is compared with the rules during a random conversation",
+                        "a cluster suffers a random mix of faults, and only a majority recovers",
+                    ],
                     requirements=[2, 4],
                     question="Your server has applied 40 entries when a delayed snapshot for index 25 arrives: what "
                     "happens to commands 26 to 40? If you save in two calls and crash between them, which index does "
@@ -691,6 +727,14 @@ LESSON = Lesson(
                 ),
                 "Survive a leader change": StagePlan(
                     "idea",
+                    [
+                        "a deposed leader receives two reads before it learns of the new term",
+                        "a new leader overwrites the entry of a pending write",
+                        "a new leader overwrites the entry of a pending read or compare-and-set",
+                        "clients send requests during crashes, partitions and message loss",
+                        "a node is compared with the rules during a random conversation",
+                        "a cluster suffers a random mix of faults, and only a majority recovers",
+                    ],
                     requirements=[5],
                     question="Bob waits for index 2, and another leader's entry is applied there. Which argument of "
                     "`handle_applied_entry` could reveal that the entry is not Bob's? What would you compare it with, "

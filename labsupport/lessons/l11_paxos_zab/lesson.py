@@ -130,7 +130,7 @@ LESSON = Lesson(
             stages={
                 "Choose a value": StagePlan(
                     "basics",
-                    ["the example: a client proposes red"],
+                    ["the example: a client proposes red", "every message takes 20 ms"],
                     requirements=[2, 4],
                     question='n1 has broadcast `Prepare([1, "n1"])`, and each promise arrives in a separate call of '
                     "`on_promise`. How does the supplied `on_accepted` know when it has heard from enough nodes? Which "
@@ -153,7 +153,13 @@ LESSON = Lesson(
                 ),
                 "Outlast a partition": StagePlan(
                     "idea",
-                    ["every message takes 20 ms", "a partitioned node receives a proposal"],
+                    [
+                        "a partitioned node receives a proposal",
+                        "a value is chosen, and the next proposer is a node that has not seen it",
+                        "a proposer can reach only two of five acceptors",
+                        "a proposer's ballot is far below the promised ballot",
+                        "the chosen value is an empty string",
+                    ],
                     requirements=[6],
                     question="n1 broadcasts `Prepare` during a partition, and no other node receives it. After the "
                     "partition, no message arrives at n1, and the client does not retry. What could make n1 run any "
@@ -166,13 +172,12 @@ LESSON = Lesson(
                     "idea",
                     [
                         "two clients propose at the same node",
-                        "a value is chosen, and the next proposer is a node that has not seen it",
                         "a proposer crashes before another node accepts its value",
-                        "a proposer can reach only two of five acceptors",
                         "the promises report two different accepted values",
                         "a delayed Accept reaches an acceptor that has promised a higher ballot",
                         "five proposers start at the same time",
                         "two proposers compete for the same acceptor",
+                        "a client proposes at a node that has just rejoined after a long partition",
                     ],
                     requirements=[1, 5],
                     question='n2 promises `[2, "n3"]`, and then a delayed `Accept([1, "n1"], "red")` arrives. '
@@ -192,6 +197,7 @@ LESSON = Lesson(
                         "a Promise arrives during phase 2 and reports another value",
                         "a majority accepts a value, but under different ballots",
                         "an Accepted message arrives after the proposer has moved to another ballot and value",
+                        "the response to a low ballot arrives after its proposer has accepted a higher one",
                     ],
                     requirements=[1],
                     question='n1 has moved on to ballot `[2, "n1"]`: what do your handlers do with a late `Promise` '
@@ -203,6 +209,23 @@ LESSON = Lesson(
                 ),
                 "Survive restarts": StagePlan(
                     "idea",
+                    [
+                        "the acceptors of the chosen value crash and restart",
+                        "a delayed Accept reaches an acceptor that restarted after promising a higher ballot",
+                        "an acceptor accepts a ballot without its Prepare and then receives an older Accept",
+                        "a proposer restarts and receives duplicates of old promises",
+                        "a proposer restarts in the middle of phase 2",
+                        "random crashes, partitions and message faults",
+                        "the promises report two values from the same round",
+                        "an acceptor accepts the same value again under a higher ballot",
+                        "random faults, after which only a majority recovers",
+                        "a proposer is overtaken in each phase, and then continues",
+                        (
+                            "an acceptor of the chosen value receives an older ballot, and then reports to the next "
+                            "proposer"
+                        ),
+                        "a Promise that reports the proposed value arrives again during phase 2",
+                    ],
                     requirements=[3],
                     question='n2 accepts red under `[2, "n3"]` and restarts. What does its next promise report, and '
                     'would it still refuse `[1, "n1"]`? If n3 restarts just after sending its `Prepare`, what keeps '
@@ -333,6 +356,7 @@ LESSON = Lesson(
                         "the old leader rejoins with an uncommitted entry",
                         "the leader crashes before its Commit reaches the followers",
                         "a new leader crashes before any follower has its log",
+                        "a long log with repeated values passes through many epochs",
                     ],
                     requirements=[1, 2, 4],
                     question="n3 takes over with an empty log, and n2's `AckEpoch` contains `a`. Which log does your "
@@ -352,6 +376,9 @@ LESSON = Lesson(
                         "the old leader proposes a write during the new leader's recovery",
                         "an old leader's messages arrive in a later epoch",
                         "a node is partitioned during its recovery and resumes after another leader has taken over",
+                        "two former leaders have different uncommitted entries",
+                        "random leader changes and partitions",
+                        "an old leader rejoins with a shorter or longer log, and the writes continue",
                     ],
                     requirements=[1, 5],
                     question="n2 has acknowledged `NewEpoch(2)` from n3. What does your n2 do when n1 also sends "
@@ -362,6 +389,17 @@ LESSON = Lesson(
                 ),
                 "Survive restarts": StagePlan(
                     "idea",
+                    [
+                        "a node accepts a new epoch but never receives that epoch's log",
+                        "the quorum includes an old leader with a long uncommitted log, and both nodes have restarted",
+                        "a follower crashes during synchronization",
+                        "the old leader proposes a write after a follower has restarted during recovery",
+                        "an old leader's messages arrive at a follower that has restarted in a later epoch",
+                        "a follower crashes right after it receives the new leader's log",
+                        "a follower crashes right before it saves the new leader's log",
+                        "two recoveries overlap, and each is delayed at each of its steps",
+                        "random faults during recoveries, after which only a majority recovers",
+                    ],
                     requirements=[1],
                     question="A follower acknowledges a `NewLeader` of epoch 2 whose log holds `a`, and then restarts. "
                     "Which three values does `Broadcast.on_start` load? Which of them are as they were before the "

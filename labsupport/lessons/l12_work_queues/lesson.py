@@ -44,6 +44,7 @@ LESSON = Lesson(
                         "an old job is published again",
                         "two workers process different jobs concurrently",
                         "two workers process the same job concurrently",
+                        "the broker restarts",
                     ],
                     requirements=[2, 3],
                     question="job-1 is delivered again after `total` has become 5. What in Redis shows that it has "
@@ -55,7 +56,7 @@ LESSON = Lesson(
                 ),
                 "Bad messages": StagePlan(
                     "hardening",
-                    ["malformed messages arrive", "Redis temporarily rejects writes", "the broker restarts"],
+                    ["malformed messages arrive", "Redis temporarily rejects writes"],
                     requirements=[5, 6],
                     question='Which exception does `process` raise for each of `not JSON`, `[1, 2]` and `{"id": '
                     '"job-3"}`? How did the lesson get such a message into `emails.dead`? Would your remedy also '

@@ -72,6 +72,7 @@ class Pinging(Trial):
     @situation("messages are lost", requirement=2)
     def lost_messages(self) -> None:
         self.simulate(loss=0.3)
+        self.simulate(Partition([["pinger"]], 0.0, 20.0))  # On this fast link, an outage causes no duplicates.
 
     def simulate(self, *plan: Partition, **network: Any) -> None:
         """Simulate a pinger and a ponger, and check each of the pinger's events in order."""

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
 import itertools
 import sys
 import threading
 import time
+import tracemalloc
 from collections.abc import Iterator
 from types import FrameType
 from typing import Any
@@ -31,17 +33,30 @@ IDLE_DAYS = 2  # That duplicate is this late, because requirement 5 lets no stor
 # Names that differ only in a suffix or in case expose a key that is truncated, normalized or joined to the number.
 SIMILAR_CLIENTS = ("desk/1", "desk/11", "Desk/1")
 ACCOUNTS = ("giro", "savings", "travel")
-ROUND_STEPS = 6
+ROUND_STEPS = 5
+DEPOSITS_BETWEEN_DUPLICATES = 300
 RETRYABLE = (StatusCode.UNAVAILABLE, StatusCode.DEADLINE_EXCEEDED)
-BATCH_SIZE = 10_000  # Each round of the memory test makes this many deposits.
+BATCH_SIZE = 3_000  # Each round of the memory test makes this many deposits.
 BATCH_LIMIT_S = 1.0  # A batch ends after this time, in case the bank is slow.
 # A bank that makes fewer deposits than this in a batch waits on purpose, so more batches would take too long.
 MIN_BATCH_SIZE = 200
 MAX_BATCHES = 10
-MIN_MEASURED_DEPOSITS = 3_000  # The growth of a table with fewer entries can hide in `MEMORY_NOISE_BYTES`.
+MIN_MEASURED_DEPOSITS = 1_500  # The growth of a table with fewer entries can hide in `MEMORY_NOISE_BYTES`.
 RACE_WINDOW_S = 0.3  # A duplicate that is not blocked by a lock reaches the ledger within this time.
-MAX_BYTES_PER_DEPOSIT = 40  # Memory may grow by this much per deposit, which is less than any table entry needs.
-MEMORY_NOISE_BYTES = 128 * 1024  # This much growth is ignored, because a new pool thread alone takes 84 kB.
+MAX_BYTES_PER_DEPOSIT = 8  # Memory must grow by less per deposit, because a mere reference takes this much.
+MEMORY_NOISE_BYTES = 32 * 1024  # This much growth is ignored, because gRPC and the check allocate in the same process.
+
+
+def kept_bytes() -> int:
+    """Return the size of the objects that this process has created since the first call, and still holds.
+
+    The resident size would not do, because the system can reclaim pages while a table grows.
+    """
+    if not tracemalloc.is_tracing():
+        tracemalloc.start()
+    gc.collect()
+    size, _ = tracemalloc.get_traced_memory()
+    return size
 
 
 def serve_bank(given: Any, tell: Any, check: Any) -> None:
@@ -99,6 +114,7 @@ def serve_bank(given: Any, tell: Any, check: Any) -> None:
                 super().Deposit(deposit, context)
             return greeter_pb2.DepositReply(balance=count)
 
+    check.offer({"kept_bytes": kept_bytes, "stop_counting": tracemalloc.stop})
     run_server(tell, check, "Bank", Bank(Ledger()))
 
 
@@ -272,6 +288,20 @@ class BankStage(GrpcStage):
         last = self.deposit(new)
         self.send_late_duplicate(old, first, after=2)
         self.send_duplicate(new, last)
+        self.send_duplicate_much_later(new, last)
+        deposits = self.deposit_many(DEPOSITS_BETWEEN_DUPLICATES, old.client, first_number=3)
+        self.send_late_duplicate(old, first, after=2 + deposits)
+        self.skip_a_number(self.request(old.client, 4 + deposits, old.account))
+        self.interleave_similar_clients()
+
+    def skip_a_number(self, request: Any) -> None:
+        """Require a deposit to be applied although the client's previous one never arrived."""
+        self.wire.note(f"check: deposit {request.number - 1} is lost in the network, and the client gives up on it")
+        self.deposit(
+            request,
+            misconception="gap_taken_for_a_mistake",
+            description=f"deposit {request.number}, which followed a gap in the numbers,",
+        )
 
     @situation("a client that cancels a deposit in progress and retries it", requirement=3)
     def retry_after_cancellation(self) -> None:
@@ -282,6 +312,9 @@ class BankStage(GrpcStage):
         self.wait_for_handler(first)
         first.replies = [idl().DepositReply(balance=request.amount)]  # This is the response that the client missed.
         self.send_duplicate(request, first, misconception="forgets_too_early", description="a retry of a canceled call")
+
+    def send_duplicate_much_later(self, request: Any, first: Call) -> None:
+        """Repeat a client's latest request after days, and after many other clients' deposits."""
         self.wire.note(f"check: advances your Bank's clock by {IDLE_DAYS} days")
         self.worker.advance(IDLE_DAYS * 24 * 3600)
         others = self.deposit_many(OTHER_CLIENTS)
@@ -325,16 +358,12 @@ class BankStage(GrpcStage):
     @situation("invalid amounts, and a gap in the request numbers", requirement=1)
     def invalid_amounts_and_number_gap(self) -> None:
         request = self.request(amount=1)
-        self.deposit(request)
+        first = self.deposit(request)
         for number, amount in ((2, 0), (2, 0), (3, -request.amount)):  # A rejected request can be duplicated too.
             self.must_refuse(self.request(request.client, number, request.account, amount))
-        self.wire.note("check: deposit 4 is lost in the network, and the client gives up on it")
-        after = self.request(request.client, 5, request.account)
-        self.deposit(
-            after,
-            misconception="gap_taken_for_a_mistake",
-            description="deposit 5, which followed a gap in the numbers,",
-        )
+        # A bank may count a rejected request as the client's latest, so the duplicate may now fail.
+        self.send_late_duplicate(request, first, after=3)
+        self.skip_a_number(self.request(request.client, 5, request.account))
 
     def must_refuse(self, request: Any) -> None:
         """Send a request with an invalid amount, and require it to be rejected."""
@@ -443,18 +472,18 @@ class BankStage(GrpcStage):
 
     @situation("a long-running client that makes thousands of deposits", requirement=5)
     def long_running_client(self) -> None:
-        import psutil  # The learner's process also imports this module and does not need psutil.
-
         old = self.request()
         bytes_per_deposit = 0.0
         last_number = 1
         first = self.deposit(old)
-        process = psutil.Process(self.worker.pid)
-        for _ in range(3):  # Only the last round counts, because the earlier ones include one-time allocations.
-            before = process.memory_info().rss
+        after = self.ask_unseen("kept_bytes")
+        for _ in range(2):  # Only the last round counts, because the first includes one-time allocations.
+            before = after
             deposits = self.deposit_many(BATCH_SIZE, old.client, last_number + 1)
             last_number += deposits
-            bytes_per_deposit = (process.memory_info().rss - before - MEMORY_NOISE_BYTES) / deposits
+            after = self.ask_unseen("kept_bytes")
+            bytes_per_deposit = (after - before - MEMORY_NOISE_BYTES) / deposits
+        self.ask_unseen("stop_counting")
         self.reached("the bank makes enough deposits to show its memory use", deposits >= MIN_MEASURED_DEPOSITS)
         self.send_late_duplicate(old, first, after=last_number)
         self.must(
@@ -464,6 +493,13 @@ class BankStage(GrpcStage):
             expected="constant memory per client",
             got=f"{bytes_per_deposit:.0f} more bytes per deposit",
         )
+
+    def ask_unseen(self, function: str) -> Any:
+        """Call one of the check's own functions in the bank's process, without showing that in the run."""
+        return self.value_of(self.peer.ask(function), function)
+
+    def interleave_similar_clients(self) -> None:
+        """Let clients with similar names take turns, each with new, duplicated and overtaken requests."""
         accounts = self.inputs.several("accounts", ACCOUNTS)
         clients = {name: self.requests_of(name, accounts) for name in SIMILAR_CLIENTS}
         for name in self.inputs.interleaved("clients", *([name] * ROUND_STEPS for name in clients)):
@@ -474,8 +510,8 @@ class BankStage(GrpcStage):
         """Send and judge every kind of request for one client. Yield `ROUND_STEPS` times, for other clients' turns."""
         random = self.run.random
 
-        def numbered(number: int, amount: int | None = None) -> Any:
-            return self.request(client, number, random.choice(accounts), amount)
+        def numbered(number: int) -> Any:
+            return self.request(client, number, random.choice(accounts))
 
         old = numbered(random.choice([2, 9]))  # The first request that arrives need not be number 1.
         first = self.deposit(old)
@@ -488,10 +524,6 @@ class BankStage(GrpcStage):
         yield
         for _ in range(2):
             self.send_duplicate(latest, last, misconception="")
-        yield
-        self.must_refuse(numbered(latest.number + 1, amount=random.choice([0, -5])))
-        # A bank may count a rejected request as the client's latest, so the duplicate may now fail.
-        self.send_late_duplicate(latest, last, after=latest.number + 1)
         yield
         self.deposit(numbered(latest.number + 5_000))
         self.send_late_duplicate(latest, last, after=latest.number + 5_000)

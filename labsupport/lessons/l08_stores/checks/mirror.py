@@ -95,6 +95,7 @@ class MirrorCheck(Stage):
 
     @situation("keys change while the connection is broken", requirement=4)
     def changes_during_outage(self) -> None:
+        """Test a reset and a timeout apart, because a full read after one would hide a loss after the other."""
         self.connection_was_broken = True
         self.begin_outage()
         self.story()
@@ -104,18 +105,28 @@ class MirrorCheck(Stage):
         self.must_catch_up(
             misconception="misses_what_came_meanwhile", after="one key was written and another deleted during an outage"
         )
+        self.write("figs", "2")
+        self.must_catch_up(after="stock/figs was created", requirement=3)
+        self.begin_outage()
+        retry = self.peer.ask("wait_for_retry")
+        self.write("apples", "6")
+        self.delete("figs")
+        self.happens(lambda: retry.done() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
+        self.end_outage()
+        self.must_catch_up(
+            misconception="misses_what_came_meanwhile",
+            after="keys changed during an outage that outlasted the timeout of a request",
+        )
 
     @situation("the history is compacted during an outage", requirement=5)
     def compaction_during_outage(self) -> None:
-        """Compact revisions that the mirror has missed, during an outage in which its requests also time out."""
+        """Compact revisions that the mirror has missed, both during an outage and while it recovers from one."""
         self.write("pears", "3")
         self.must_catch_up(after="stock/pears was created", requirement=3)
         self.begin_outage()
-        retry = self.peer.ask("wait_for_retry")
         self.write("apples", "8")
         self.delete("pears")
         self.compact(self.write("plums", "1"))
-        self.happens(lambda: retry.done() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
         watch = self.wire.stop_at(lambda event: event.name == "watch")
         self.end_outage()
         self.wait_for_request(lambda: watch.reached)  # Compact between the read and the watch as well.
@@ -136,6 +147,21 @@ class MirrorCheck(Stage):
         self.compact(etcd.put(self.url, "elsewhere", "1"))
         self.end_outage()
         self.must_catch_up(after="all keys were deleted and compacted during an outage")
+        if watch.reached:  # A mirror that only polls has no watch to cancel.
+            self.compact_before_watch()
+
+    def compact_before_watch(self) -> None:
+        """Cancel a watch with no fault afterward, because a broken connection could cause a full read."""
+        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        self.wire.show("check: breaks the mirror's connections, and delays its next watch")
+        self.proxy.reset()
+        self.wait_for_request(lambda: watch.reached)
+        self.write("cherries", "3")
+        self.compact(self.write("plums", "3"))
+        watch.release()
+        self.must_catch_up(
+            misconception="goes_on_behind_the_gap", after="two writes were compacted just before the watch began"
+        )
 
     @situation("all keys are deleted during a long outage", requirement=4)
     def all_keys_deleted_during_long_outage(self) -> None:

@@ -249,6 +249,9 @@ class TransferCheck(Stage):
             self.wire.note(f"check: the store has executed {reply.event.name}, but its response is dropped")
             reply.cut()
             self.must_settle(child, moved=30, after="a response was lost during a transfer of 30", if_declined=5)
+        self.before_each()
+        after = "a transfer of 30 met connection errors"
+        self.must_outlast("t-6", after=after, if_declined=5, outage=len(CONNECTION_ERRORS))
 
     @situation("two processes run the same transfer concurrently", requirement=1)
     def concurrent_same_transfer(self) -> None:
@@ -264,10 +267,9 @@ class TransferCheck(Stage):
 
         conflicts = itertools.takewhile(has_time_left, range(MAX_CONFLICTS))
         self.wire.answers = functools.partial(conflict_response, conflicts)
-        self.must_outlast("t-5", after="a transfer of 30 was canceled with a retryable TransactionConflict")
+        after = "a transfer of 30 was canceled with a retryable TransactionConflict"
+        self.must_outlast("t-5", after=after, if_declined="conflicts")
         self.wire.answers = lambda request: b""
-        self.before_each()
-        self.must_outlast("t-6", after="a transfer of 30 met connection errors", outage=len(CONNECTION_ERRORS))
 
     # Helpers
 
@@ -280,11 +282,11 @@ class TransferCheck(Stage):
                 "with every read."
             )
 
-    def must_outlast(self, transfer: str, *, after: str, outage: int = 0) -> None:
+    def must_outlast(self, transfer: str, *, after: str, if_declined: Cited, outage: int = 0) -> None:
         """Require a transfer of 30 to succeed in the end, although its first requests fail."""
         self.worker = self.start_moves([(transfer, "ann", "bob", 30)], attempts=MAX_CONFLICTS + 2, outage=outage)
         self.within(SERVERS_S, lambda: self.worker.has_ended)  # The answer may pause between retries.
-        self.must_settle(self.worker, moved=30, after=after, if_declined="conflicts")
+        self.must_settle(self.worker, moved=30, after=after, if_declined=if_declined)
 
     def start_transfer(self, transfer: str = "", amount: int = 30, attempts: int = 5, **balances: int) -> Child:
         """Start a process that runs a transfer. Without an ID, reset the accounts to `balances` and use a new one."""

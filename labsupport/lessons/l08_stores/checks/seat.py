@@ -261,9 +261,7 @@ class BookingCheck(Stage):
 
     def generated_bookings(self) -> None:
         """In one process, fail each statement with each error."""
-        self.story()
-        self.worker, self.peer = self.launch_peer("ann", take_bookings, url=self.wire.relay(self.url, "ann"))
-        self.peer.offer({"next_statement": self.next_statement})
+        self.start_taking_bookings()
         for owner in ("", "ann", "bob"):
             self.must_book("ann", healthy := Faults(), owner=owner)
             # Each of these says whether a failed statement is executed, and when a rival books the seat.
@@ -276,18 +274,26 @@ class BookingCheck(Stage):
 
     @situation("people with similar names request similar seats", requirement=3)
     def similar_names(self) -> None:
+        self.start_taking_bookings()
         row = next(self.seat_numbers)
         seats = [f"{row}a", f"{row}A"]
         requests = [[(seat, person) for person in self.run.random.sample(PEOPLE, len(PEOPLE)) * 2] for seat in seats]
         for seat, person in self.inputs.interleaved("bookings", *requests):
             self.must_book(person, Faults(), seat=seat)
         self.inputs.forget("bookings")
+        self.kill(self.worker, None, why="the test case is over")
 
     @situation("100 statements in a row fail", requirement=4)
     def many_errors(self) -> None:
         self.must_book("ann", Faults(self.run.random.choices(ERRORS, k=MANY_ERRORS)))
 
     # Helpers
+
+    def start_taking_bookings(self) -> None:
+        """Start the process in which `must_book` calls the learner's function."""
+        self.story()
+        self.worker, self.peer = self.launch_peer("ann", take_bookings, url=self.wire.relay(self.url, "ann"))
+        self.peer.offer({"next_statement": self.next_statement})
 
     def has_reacted(self, ann: Child, statements: int) -> bool:
         """Return whether ann has ended, or has sent more than this many statements."""

@@ -35,6 +35,7 @@ REQUEST_TIMEOUT_S = 60  # The client must not time out while the check holds bac
 BOB_TTL_S = 3600  # Bob sends no keep-alives, so his lease lasts until the check revokes it.
 # A leader resigns when work() returns None, which it does after this many schedules.
 FEW_SCHEDULES = 2
+PLAIN_SCHEDULES = 3  # None of these is the empty string, which belongs to the last stage.
 MANY_SCHEDULES = 10_000
 EXAMPLE_SCHEDULE = "a1"
 BOB_SCHEDULE = "bob's schedule"
@@ -82,6 +83,7 @@ class LeaseLeaderCheck(Stage):
         self.url = self._open.enter_context(self.run.lend(Etcd)).nodes[0].url
         self.tapped_url = self.wire.relay(self.url, "ann")
         self.work_times: list[float] = []  # These are the times at which Ann called work().
+        self.pauses_without_resignation: list[str] = []  # Each is the name of the request before which Ann paused.
         for key in ("leader", "schedule"):
             etcd.delete(self.url, key)
         self.keep_open(self.excusing_stalls(MAX_STALL_S, ping=self.revision))
@@ -257,7 +259,6 @@ class LeaseLeaderCheck(Stage):
         self.until(lambda: held.reached, what="ann to write the schedule", by=self.ann, requirement=2)
         self.must_write_new_schedule(self.ann, held, cause="the expiry of her lease")
 
-    @starts_lane()
     @situation("a candidate is elected and later resigns", requirement=7)
     def elected_and_resigns(self) -> None:
         ann = self.start_ann()
@@ -288,12 +289,33 @@ class LeaseLeaderCheck(Stage):
             requirement=2,
         )
         self.must_have_resigned(ann)
-        self.request_names = list(dict.fromkeys(event.name for event in self.said(ann, "command")))
 
     @situation("a candidate is paused, succeeds another leader and resigns", requirement=7)
     def resigns_after_pause(self) -> None:
-        for name in self.request_names:
-            self.must_resign_after_pause(name)
+        """Repeat the pauses after which Ann kept her key, which the earlier stage has allowed."""
+        for name in self.pauses_without_resignation:
+            ann = self.succeed_after_pause(name)
+            self.must(
+                self.leader_name() != "ann",
+                misconception="",
+                sentence="ann was re-elected after a pause, and lead() returned while her key 'leader' still existed",
+                expected="no leader",
+                got="ann",
+                at=" from lead()",
+                requirement="resigns",
+            )
+            self.kill(ann, None, why="ann is restarted for the next scenario")
+
+    @starts_lane()
+    @situation("a candidate is paused before each kind of request, and succeeds another leader", requirement=6)
+    def campaigns_after_any_pause(self) -> None:
+        ann = self.start_ann(PLAIN_SCHEDULES)
+        self.must_return(ann, "lead", requirement="returns")
+        for name in dict.fromkeys(event.name for event in self.said(ann, "command")):
+            ann = self.succeed_after_pause(name)
+            if self.leader_name() == "ann":
+                self.pauses_without_resignation.append(name)
+            self.kill(ann, None, why="ann is restarted for the next scenario")
 
     @production_case("a request fails, as during a failover of etcd")
     def request_fails(self) -> None:
@@ -350,10 +372,10 @@ class LeaseLeaderCheck(Stage):
             requirement=1,
         )
 
-    def must_resign_after_pause(self, request_name: str) -> None:
-        """Let Bob take over before Ann's first request of this kind, and require her to succeed him and resign."""
+    def succeed_after_pause(self, request_name: str) -> Child:
+        """Let Bob take over before Ann's first request of this kind, and require her to succeed him and return."""
         held = self.wire.stop_at(lambda event: event.kind == "command" and event.name == request_name)
-        ann = self.start_ann()
+        ann = self.start_ann(PLAIN_SCHEDULES)
         self.until(lambda: self.is_held(held, ann), what="the call to finish", by=ann)
         earlier_requests = len(self.said(ann, "command")) - 1
         if held.reached:
@@ -361,7 +383,7 @@ class LeaseLeaderCheck(Stage):
         held.release()
         self.happens(lambda: self.has_sent(ann, earlier_requests + MAX_REQUESTS), by=ann)
         self.must_campaign_again(ann)
-        self.kill(ann, None, why="ann is restarted for the next scenario")
+        return ann
 
     def must_have_resigned(self, ann: Child) -> None:
         """Require that Ann, who has returned, stopped at the first None, and did not wait for her lease to expire."""
@@ -385,26 +407,17 @@ class LeaseLeaderCheck(Stage):
 
     def must_campaign_again(self, ann: Child) -> None:
         """Crash Bob, who has replaced Ann during a pause, and require her to finish her schedules as the leader."""
-        if len(self.work_times) <= FEW_SCHEDULES:
+        if len(self.work_times) <= self.schedules:
             self.must_succeed_bob(ann)
-        self.must_return(ann, "lead", requirement=7)
+        self.must_return(ann, "lead", requirement="returns")
         self.must(
-            len(self.work_times) == FEW_SCHEDULES + 1,
+            len(self.work_times) == self.schedules + 1,
             misconception="",
             sentence="ann had been paused, and did not return exactly when work() first returned None",
-            expected=f"{FEW_SCHEDULES + 1} calls to work()",
+            expected=f"{self.schedules + 1} calls to work()",
             got=f"{len(self.work_times)} calls",
             at=" from lead()",
-            requirement=7,
-        )
-        self.must(
-            self.leader_name() != "ann",
-            misconception="",
-            sentence="ann was elected again after a pause, and lead() returned while her key 'leader' still existed",
-            expected="no leader",
-            got="ann",
-            at=" from lead()",
-            requirement="resigns",
+            requirement="returns",
         )
 
     def must_succeed_bob(self, ann: Child, held: Stop | None = None) -> None:

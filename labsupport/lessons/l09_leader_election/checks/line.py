@@ -214,8 +214,10 @@ class ElectionQueueCheck(Stage):
 
     @situation("the response to create is lost", requirement=4)
     def create_response_lost(self) -> None:
+        self.kill(self.candidates.pop("hal"), None, why="another candidate takes his place")
+        self.add_predecessor()
         self.lose_create_response()
-        self.resign("cid")
+        self.remove_predecessor()
         self.must_lead_with_one_znode()
 
     @starts_lane(setup=elect_eve)
@@ -255,10 +257,16 @@ class ElectionQueueCheck(Stage):
 
     @situation("the response to a read is lost", requirement=2)
     def lose_each_kind_of_read(self) -> None:
-        """Break Hal's connection at the first response to each kind of read. Other cases cover the writes."""
+        self.lose_first_reads(while_resigning=False)
+
+    def lose_first_reads(self, *, while_resigning: bool) -> None:
+        """Break Hal's connection at the first response to each kind of read, either before he resigns or after."""
 
         def is_fault_point(event: WireEvent) -> bool:
             if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
+                return False
+            hal = self.candidates.get("hal")
+            if bool(hal and self.has_resigned(hal)) != while_resigning:
                 return False
             return sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
 
@@ -270,7 +278,10 @@ class ElectionQueueCheck(Stage):
 
     @situation("connections break during create and delete", requirement=4)
     def disconnected_during_create_and_delete(self) -> None:
+        self.empty_queue()
+        self.lose_first_reads(while_resigning=True)
         self.kill(self.candidates.pop("hal"), None, why="other candidates take his place")
+        self.before_each()
         self.join("dot")
         self.join("cid")
         self.resign("dot", lose_response=True)

@@ -14,6 +14,7 @@ from labsupport.sim.evidence import Deadline, Last
 from labsupport.workloads import Step
 
 FOLLOWERS = ("n2", "n3")
+AT_ONCE_S = 0.00001  # A message that is sent this much later than another arrives right after it.
 
 # These are the relative frequencies of the methods of `Conversation`.
 STEPS = {
@@ -154,6 +155,14 @@ class ClientCheck(RaftTrial):
             got=f"{len(values)} replies, with the values {values}",
             about=self.sent("read_ok", "ann"),
         )
+        self.expect_no_entries_as_follower()
+        # An answer may wait before it appends, for any time up to the limit for a reply. It may also drop this write.
+        heartbeats = [(2.0 + AT_ONCE_S + 0.2 * index, "n3", AppendEntries(90, 0, 0, [], 0)) for index in range(6)]
+        self.run_script([(2.0, "ann", WriteKey("x", 1)), *heartbeats], peers=supporters(*FOLLOWERS))
+        self.expect_no_entries_as_follower()
+
+    def expect_no_entries_as_follower(self) -> None:
+        """Reject the answer if n1 has acted as the leader of n3's term 90."""
         requests = [event for event in self.sent("append_entries") if event.fields["term"] == 90]
         self.reject_if(
             requests,

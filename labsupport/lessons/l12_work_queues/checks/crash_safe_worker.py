@@ -139,7 +139,7 @@ class Sums(QueueConsumer):
         )
         self.store_connection_breaks(rejected_job="takes_every_error_for_poison")
 
-    @situation("the broker restarts", requirement=6)
+    @situation("the broker restarts", requirement=NOT_LOST)
     def broker_restarts(self) -> None:
         if self.second_worker:
             self.second_worker.kill("this test case needs only one worker")
