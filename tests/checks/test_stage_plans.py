@@ -12,7 +12,7 @@ from tests.support.climbing import STAGED
 from tests.support.judging import TESTS
 
 each_staged = pytest.mark.parametrize("exercise", STAGED, ids=lambda exercise: exercise.id)
-# For each released case, this has the first `stage=N` that ran it, or None.
+# For each released case, this has the first `stage=N` that runs it, or None. Lowering one needs a step in upgrading.md.
 RELEASED = json.loads((TESTS / "releases" / "stages.json").read_bytes())
 
 
