@@ -152,6 +152,9 @@ class MirrorCheck(Stage):
 
     def compact_before_watch(self) -> None:
         """Cancel a watch with no fault afterward, because a broken connection could cause a full read."""
+        # Once this key has arrived, the watch that the next reset breaks is no longer on its way to the breakpoint.
+        self.write("figs", "3")
+        self.must_catch_up(after="stock/figs was created", requirement=3)
         watch = self.wire.stop_at(lambda event: event.name == "watch")
         self.wire.show("check: breaks the mirror's connections, and delays its next watch")
         self.proxy.reset()

@@ -77,6 +77,7 @@ class ElectionQueueCheck(Stage):
         self.admin.delete(QUEUE_PATH, recursive=True)
         self.admin.ensure_path(QUEUE_PATH)
         self.candidates: dict[str, Child] = {}
+        self.has_own_read_to_resign = False  # Whether the answer sends a kind of read only while it resigns.
         # A client may have been idle for half of its session when a stall begins.
         self.keep_open(self.excusing_stalls(SESSION_TIMEOUT_S / 2, ping=lambda: self.admin.exists(QUEUE_PATH)))
 
@@ -266,9 +267,10 @@ class ElectionQueueCheck(Stage):
             if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
                 return False
             hal = self.candidates.get("hal")
-            if bool(hal and self.has_resigned(hal)) != while_resigning:
-                return False
-            return sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
+            is_resigning = bool(hal and self.has_resigned(hal))
+            is_first = sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
+            self.has_own_read_to_resign |= is_first and is_resigning
+            return is_first and is_resigning == while_resigning
 
         start = functools.partial(self.start_hal, self.server.hosts)
         for hal, held in self.each_message(start, self.has_led_and_left, is_fault_point, what=HAL_FINISHES):
@@ -279,8 +281,9 @@ class ElectionQueueCheck(Stage):
     @situation("connections break during create and delete", requirement=4)
     def disconnected_during_create_and_delete(self) -> None:
         self.empty_queue()
-        self.lose_first_reads(while_resigning=True)
-        self.kill(self.candidates.pop("hal"), None, why="other candidates take his place")
+        if self.has_own_read_to_resign:
+            self.lose_first_reads(while_resigning=True)
+            self.kill(self.candidates.pop("hal"), None, why="other candidates take his place")
         self.before_each()
         self.join("dot")
         self.join("cid")

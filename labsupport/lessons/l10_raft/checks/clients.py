@@ -156,9 +156,10 @@ class ClientCheck(RaftTrial):
             about=self.sent("read_ok", "ann"),
         )
         self.expect_no_entries_as_follower()
-        # An answer may wait before it appends, for any time up to the limit for a reply. It may also drop this write.
+        # An answer may wait before it appends, for any time up to the limit for a reply. It may drop or forward this.
         heartbeats = [(2.0 + AT_ONCE_S + 0.2 * index, "n3", AppendEntries(90, 0, 0, [], 0)) for index in range(6)]
-        self.run_script([(2.0, "ann", WriteKey("x", 1)), *heartbeats], peers=supporters(*FOLLOWERS))
+        script = [(2.0, "ann", WriteKey("x", 1)), *heartbeats]
+        self.run_script(script, peers=supporters(*FOLLOWERS), client_link=self.link)
         self.expect_no_entries_as_follower()
 
     def expect_no_entries_as_follower(self) -> None:
