@@ -16,9 +16,11 @@ def update(store_url, change, ttl_ms):
     """Apply `change` to the document exactly once, while holding the lock."""
     store = redis.Redis.from_url(store_url, decode_responses=True)
     owner = str(uuid.uuid4())  # This value in the lock identifies its holder.
-    for _ in range(10):
+    while True:
+        pause_s = 0.01
         while not store.set("lock", owner, nx=True, px=ttl_ms):
-            time.sleep(0.01)
+            time.sleep(pause_s)
+            pause_s *= 2
         document = store.get("document") or ""
         new_document = change(document)
         if store.eval(WRITE_IF_OWNER, 2, "lock", "document", owner, new_document):
