@@ -13,6 +13,7 @@ from labsupport.checks.stage import Stage
 from labsupport.lessons.l08_stores.checks.mirror_drivers import MAX_PAUSE_S, PREFIX, run_mirror, run_without_etcd
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.returned import Returned, capture
+from labsupport.observe.wiretap import WireEvent
 from labsupport.services import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
@@ -28,6 +29,11 @@ SILENT_WATCH_S = 10.0  # A mirror must replace a silent connection within this t
 MAX_STALE_RESPONSES = 20  # A mirror that is late and has received this many responses will not catch up anymore.
 POLLING_RESPONSES = 3  # A mirror that gets more responses without starting a watch polls instead.
 FAILED_ATTEMPTS = 100  # This many attempts in a row fail for a mirror that starts without etcd.
+
+
+def _is_watch_request(event: WireEvent) -> bool:
+    """Leave out etcd's responses, because it sends a last one on a watch whose connection has broken."""
+    return event.name == "watch" and event.kind == "command"
 
 
 class MirrorCheck(Stage):
@@ -66,7 +72,7 @@ class MirrorCheck(Stage):
         self.write("apples", "5")
         self.write("pears", "3")
         earlier = self.responses()
-        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        watch = self.wire.stop_at(_is_watch_request)
         self.mirror, self.peer = self.launch_peer("the mirror", run_mirror, url=self.proxy.url)
         self.happens(lambda: self.mirrored_table() or watch.reached or self.responses() > earlier + 1, by=self.mirror)
         self.wait_for_request(lambda: watch.reached)
@@ -127,7 +133,7 @@ class MirrorCheck(Stage):
         self.write("apples", "8")
         self.delete("pears")
         self.compact(self.write("plums", "1"))
-        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        watch = self.wire.stop_at(_is_watch_request)
         self.end_outage()
         self.wait_for_request(lambda: watch.reached)  # Compact between the read and the watch as well.
         self.write("cherries", "2")
@@ -152,10 +158,11 @@ class MirrorCheck(Stage):
 
     def compact_before_watch(self) -> None:
         """Cancel a watch with no fault afterward, because a broken connection could cause a full read."""
+        self.story()
         # Once this key has arrived, the watch that the next reset breaks is no longer on its way to the breakpoint.
         self.write("figs", "3")
         self.must_catch_up(after="stock/figs was created", requirement=3)
-        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        watch = self.wire.stop_at(_is_watch_request)
         self.wire.show("check: breaks the mirror's connections, and delays its next watch")
         self.proxy.reset()
         self.wait_for_request(lambda: watch.reached)
