@@ -376,6 +376,7 @@ LESSON = Lesson(
                         "the old leader proposes a write during the new leader's recovery",
                         "an old leader's messages arrive in a later epoch",
                         "a node is partitioned during its recovery and resumes after another leader has taken over",
+                        "a node accepts a new epoch but never receives that epoch's log",
                         "two former leaders have different uncommitted entries",
                         "random leader changes and partitions",
                         "an old leader rejoins with a shorter or longer log, and the writes continue",
@@ -390,7 +391,6 @@ LESSON = Lesson(
                 "Survive restarts": StagePlan(
                     "idea",
                     [
-                        "a node accepts a new epoch but never receives that epoch's log",
                         "the quorum includes an old leader with a long uncommitted log, and both nodes have restarted",
                         "a follower crashes during synchronization",
                         "the old leader proposes a write after a follower has restarted during recovery",
