@@ -406,7 +406,7 @@ LESSON = Lesson(
                 ),
                 "Replicate": StagePlan(
                     "idea",
-                    ["n2 takes over the messages of n1"],
+                    ["n2 takes over the messages of n1", "n2 restarts before it takes over the messages"],
                     requirements=[5],
                     passage="Building a replicated log",
                     question=(
@@ -422,7 +422,6 @@ LESSON = Lesson(
                 "Survive lost messages": StagePlan(
                     "idea",
                     [
-                        "n2 restarts before it takes over the messages",
                         "clients send while n1 cannot reach n2",
                         "replies from n2 are lost, then n1 restarts and later fails",
                         "delayed messages from n1 arrive after the failover",

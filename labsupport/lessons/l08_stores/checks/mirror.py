@@ -13,6 +13,7 @@ from labsupport.checks.stage import Stage
 from labsupport.lessons.l08_stores.checks.mirror_drivers import MAX_PAUSE_S, PREFIX, run_mirror, run_without_etcd
 from labsupport.observe.child import ChildEnded
 from labsupport.observe.child.returned import Returned, capture
+from labsupport.observe.wiretap import WireEvent
 from labsupport.services import Etcd, Proxy
 from labsupport.services import etcd_client as etcd
 from labsupport.services.network import ports
@@ -28,6 +29,11 @@ SILENT_WATCH_S = 10.0  # A mirror must replace a silent connection within this t
 MAX_STALE_RESPONSES = 20  # A mirror that is late and has received this many responses will not catch up anymore.
 POLLING_RESPONSES = 3  # A mirror that gets more responses without starting a watch polls instead.
 FAILED_ATTEMPTS = 100  # This many attempts in a row fail for a mirror that starts without etcd.
+
+
+def _is_watch_request(event: WireEvent) -> bool:
+    """Leave out etcd's responses, because it sends a last one on a watch whose connection has broken."""
+    return event.name == "watch" and event.kind == "command"
 
 
 class MirrorCheck(Stage):
@@ -66,7 +72,7 @@ class MirrorCheck(Stage):
         self.write("apples", "5")
         self.write("pears", "3")
         earlier = self.responses()
-        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        watch = self.wire.stop_at(_is_watch_request)
         self.mirror, self.peer = self.launch_peer("the mirror", run_mirror, url=self.proxy.url)
         self.happens(lambda: self.mirrored_table() or watch.reached or self.responses() > earlier + 1, by=self.mirror)
         self.wait_for_request(lambda: watch.reached)
@@ -95,6 +101,7 @@ class MirrorCheck(Stage):
 
     @situation("keys change while the connection is broken", requirement=4)
     def changes_during_outage(self) -> None:
+        """Test a reset and a timeout apart, because a full read after one would hide a loss after the other."""
         self.connection_was_broken = True
         self.begin_outage()
         self.story()
@@ -104,19 +111,29 @@ class MirrorCheck(Stage):
         self.must_catch_up(
             misconception="misses_what_came_meanwhile", after="one key was written and another deleted during an outage"
         )
+        self.write("figs", "2")
+        self.must_catch_up(after="stock/figs was created", requirement=3)
+        self.begin_outage()
+        retry = self.peer.ask("wait_for_retry")
+        self.write("apples", "6")
+        self.delete("figs")
+        self.happens(lambda: retry.done() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
+        self.end_outage()
+        self.must_catch_up(
+            misconception="misses_what_came_meanwhile",
+            after="keys changed during an outage that outlasted the timeout of a request",
+        )
 
     @situation("the history is compacted during an outage", requirement=5)
     def compaction_during_outage(self) -> None:
-        """Compact revisions that the mirror has missed, during an outage in which its requests also time out."""
+        """Compact revisions that the mirror has missed, both during an outage and while it recovers from one."""
         self.write("pears", "3")
         self.must_catch_up(after="stock/pears was created", requirement=3)
         self.begin_outage()
-        retry = self.peer.ask("wait_for_retry")
         self.write("apples", "8")
         self.delete("pears")
         self.compact(self.write("plums", "1"))
-        self.happens(lambda: retry.done() or self.mirror.has_ended, silence_s=SHORT_OUTAGE_S, by=self.mirror)
-        watch = self.wire.stop_at(lambda event: event.name == "watch")
+        watch = self.wire.stop_at(_is_watch_request)
         self.end_outage()
         self.wait_for_request(lambda: watch.reached)  # Compact between the read and the watch as well.
         self.write("cherries", "2")
@@ -136,6 +153,25 @@ class MirrorCheck(Stage):
         self.compact(etcd.put(self.url, "elsewhere", "1"))
         self.end_outage()
         self.must_catch_up(after="all keys were deleted and compacted during an outage")
+        if watch.reached:  # A mirror that only polls has no watch to cancel.
+            self.compact_before_watch()
+
+    def compact_before_watch(self) -> None:
+        """Cancel a watch with no fault afterward, because a broken connection could cause a full read."""
+        self.story()
+        # Once this key has arrived, the watch that the next reset breaks is no longer on its way to the breakpoint.
+        self.write("figs", "3")
+        self.must_catch_up(after="stock/figs was created", requirement=3)
+        watch = self.wire.stop_at(_is_watch_request)
+        self.wire.show("check: breaks the mirror's connections, and delays its next watch")
+        self.proxy.reset()
+        self.wait_for_request(lambda: watch.reached)
+        self.write("cherries", "3")
+        self.compact(self.write("plums", "3"))
+        watch.release()
+        self.must_catch_up(
+            misconception="goes_on_behind_the_gap", after="two writes were compacted just before the watch began"
+        )
 
     @situation("all keys are deleted during a long outage", requirement=4)
     def all_keys_deleted_during_long_outage(self) -> None:
