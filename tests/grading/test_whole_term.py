@@ -323,8 +323,11 @@ class Term:
             self.export(key)
 
     def type_zero_and_improve(self, _):
+        """Type 0 over the mark of late work, as for a copied answer, before the learner submits a right one."""
         key = ("ann", HOMEWORK)
+        self.round_trip(HOMEWORK, wishes={key: "replace"})
         self.type_in_lms(key, 0)
+        self.round_trip(HOMEWORK)
         self.resubmit(key, "right")
         self.round_trip(HOMEWORK)
 
@@ -451,7 +454,8 @@ class Term:
 
     def interrupt(self, key):
         """Kill the export of a changed mark before its file is written, and run ``grade`` without a gradebook."""
-        self.round_trip(key[1])
+        self.decide(key, mark=1.75)
+        self.round_trip(key[1], wishes={key: "replace"})
         self._set_new_mark(key)
         self.run()
         gradebook = self._download(key[1])
@@ -460,7 +464,7 @@ class Term:
         table = f"{self.site.name.lower()}_{key[1]}.csv"
         early = [state for state in states if self.site.rows(state / table).get(key) != self.marks.get(key, EXCUSED)]
         # The last of these states is the hardest, because the record already has the export.
-        state = early[-1] if self.random.random() < 0.7 else self.random.choice(early)
+        state = self.random.choice(early) if self.in_review else early[-1]
         print("kill at", state.name)
         crashes.restore(state, self.out)
         self._forms = None
