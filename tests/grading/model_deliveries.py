@@ -151,7 +151,9 @@ class Deliveries:
                 assert ("leave" in seen.offers[key]) == self.offers_leave, f"offers {seen.offers[key]}; {case}"
             if key in written:
                 assert choice == "replace" or (not choice and self._may_write(key, value, mark)), f"unasked; {case}"
-                assert repeats or not row.is_last(mark) or row.perhaps_written, f"written again; {case}"
+                # The policy replaces each value that is set in the LMS, but only once.
+                is_accepted = self.settings.accept_changes and value is not None and row.shown_then[-1:] != [value]
+                assert repeats or is_accepted or not row.is_last(mark) or row.perhaps_written, f"written again; {case}"
                 continue
             if not choice and (repeats or not (row.written or row.perhaps_written)):
                 assert not self._must_write(key, value, mark), f"not written; {case}"
