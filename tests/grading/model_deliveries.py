@@ -105,7 +105,9 @@ class Deliveries:
         if (value, mark) in self.rows[key].once_left or self.may_be_penalty(key, value, mark):
             return False
         work = self.model.work(key)
-        if self.settings.accept_changes and work:
+        # The policy replaces a value only once. If that value is still there, its row may wait for a choice.
+        was_replaced = self.rows[key].is_last(mark) and self.rows[key].shown_then[-1:] == [value]
+        if self.settings.accept_changes and work and not was_replaced:
             return True
         # A late attempt makes Canvas deduct from punctual points too, so even a higher mark may need a choice.
         has_late_attempt = self.offers_leave and len({file.is_late for file in work}) > 1
