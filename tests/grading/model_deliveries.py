@@ -105,7 +105,9 @@ class Deliveries:
         if (value, mark) in self.rows[key].once_left or self.may_be_penalty(key, value, mark):
             return False
         work = self.model.work(key)
-        if self.settings.accept_changes and work:
+        # The policy replaces a value only once. If that value is still there, its row may wait for a choice.
+        was_replaced = self.rows[key].is_last(mark) and self.rows[key].shown_then[-1:] == [value]
+        if self.settings.accept_changes and work and not was_replaced:
             return True
         # A late attempt makes Canvas deduct from punctual points too, so even a higher mark may need a choice.
         has_late_attempt = self.offers_leave and len({file.is_late for file in work}) > 1
@@ -151,7 +153,9 @@ class Deliveries:
                 assert ("leave" in seen.offers[key]) == self.offers_leave, f"offers {seen.offers[key]}; {case}"
             if key in written:
                 assert choice == "replace" or (not choice and self._may_write(key, value, mark)), f"unasked; {case}"
-                assert repeats or not row.is_last(mark) or row.perhaps_written, f"written again; {case}"
+                # The policy replaces each value that is set in the LMS, but only once.
+                is_accepted = self.settings.accept_changes and value is not None and row.shown_then[-1:] != [value]
+                assert repeats or is_accepted or not row.is_last(mark) or row.perhaps_written, f"written again; {case}"
                 continue
             if not choice and (repeats or not (row.written or row.perhaps_written)):
                 assert not self._must_write(key, value, mark), f"not written; {case}"
