@@ -62,10 +62,6 @@ PHRASES = {
         "if a spreadsheet has saved over that, restore it in the review; if you changed it, pass --accept LEARNER",
         "restore that, or keep the table as it is",
     ),
-    "export_again": Phrase(
-        "Otherwise, export them in the review, or pass a newly downloaded {source} with --class and --repeat.",
-        "Otherwise, start again with a newly downloaded {source} that lists them.",
-    ),
     "export_them": Phrase(
         "Export them in the review, or pass a newly downloaded {source} with --class.",
         "To export them, start again with a newly downloaded {source}.",
@@ -135,7 +131,7 @@ class Kind(enum.Enum):
     # The late penalty is not known.
     LATE_OUTSIDE_LMS = (
         "the work for {name} is late and did not come through your LMS, which therefore deducts nothing; set a final "
-        "mark with the penalty, or set the status to late there and {confirm}"
+        "mark with the penalty, or mark the work as late in the LMS and {confirm}"
     )
     NEEDS_TIME = "{ask_time}"
     UNREAD_EXTENSION = "{why}; state the learner's deadline for {name}{in_column_due}"
@@ -168,10 +164,7 @@ class Kind(enum.Enum):
         "Reduce the added points{in_changes}."
     )
     UNEXPORTED = "{marks} not been exported yet ({names}). {export_them}"
-    UNCONFIRMED = (
-        "No gradebook has shown these marks for {name} yet, and no file here has them any more: {names}. "
-        "If you have imported them, they are safe. {export_again}"
-    )
+    UNCONFIRMED = "An export with a new {source} will check that these marks for {name} have arrived: {names}."
     SCALED_POINTS = "{changes} counts in the exercises' points, so {stated} is {scaled}"
 
 

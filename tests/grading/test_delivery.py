@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from unittest import mock
 
 import pytest
@@ -14,7 +15,7 @@ from tests.grading.review.serving import Review
 from tests.grading.test_round_trip import BONUS, DAN, EVERYBODY, canvas, other_section, recipients
 
 pytestmark = pytest.mark.usefixtures("small_course")
-REMINDER = "No gradebook has shown these marks"
+REMINDER = "will check that these marks"
 STRANGERS = "Student,ID,SIS Login ID,Lesson 00 (500)\nxia,71,xia,\nyan,72,yan,\n"
 
 
@@ -52,7 +53,7 @@ def test_a_plain_class_list_keeps_a_file_while_its_rows_are_right(week, lms, gra
     done = grade(listed="learner\nann\nbob\ncyd\n")
     assert done.canvas() == written and "if you have not done so yet: canvas_00.csv" in done.printed
     done = grade(lines=BONUS)
-    assert "canvas_00.csv was deleted" in done.printed and "any more: bob; cyd" in done.printed
+    assert "canvas_00.csv was deleted" in done.printed and "have arrived: bob; cyd" in done.printed
 
 
 def test_a_reminder_stays_until_a_gradebook_shows_the_marks(week, lms, grade, out):
@@ -69,7 +70,7 @@ def test_canvass_own_zero_does_not_count_as_an_import(week, lms, grade):
     lms.edit("cyd", 0)
     assert grade(listed=lms.download()).canvas() == written
     only_cyd = "".join(line for line in lms.download().splitlines(True) if not line.startswith(("ann", "bob")))
-    assert "any more: ann; bob" in grade(listed=only_cyd).printed
+    assert "have arrived: ann; bob" in grade(listed=only_cyd).printed
 
 
 def test_marks_that_never_reached_a_file_are_written_by_the_next_export(week, lms, grade):
@@ -99,7 +100,7 @@ def test_the_graders_own_table_is_refused_even_after_it_was_replaced(system, gra
     lms = canvas() if system == "canvas" else model_lms.Moodle(["ann"])
     grade({lms.submit("ann"): PARTLY}, listed=lms.download())
     table = out / f"{system}_00.csv"
-    own = table.read_bytes().decode()
+    own = table.read_text().replace(".00", "")  # A spreadsheet has saved it again.
     grade(lines=BONUS, listed=lms.download())
     pending = table.read_bytes()
     with pytest.raises(LearnerError, match="the grader wrote"):
@@ -131,12 +132,15 @@ def test_a_page_for_canvas_leaves_with_its_mark_and_returns_if_it_changes(week, 
     grade(week, listed=lms.download())
     assert recipients(grade(listed=lms.download())) == ["ann", "bob"]
     lms.upload(out)
-    assert "feedback_00.zip was deleted" in grade(listed=lms.download()).printed
+    assert grade(listed=lms.download()).results.deletions == (
+        exports.HAS_ARRIVED.format(file="canvas_00.csv"),
+        exports.WAS_SENT.format(file="feedback_00.zip", recovery=exports.RECOVERY),
+    )
     assert recipients(grade(lines="bob,00,,,See me.")) == ["bob"]
     # Only the comment is new, so no gradebook can show that it was uploaded. It stays until Canvas has changed.
     for is_new in (True, False):
         [export] = Review(out).export(lms.download()).exports
-        assert (export.name, export.is_new) == ("feedback_00.zip", is_new)
+        assert (export.name, export.is_new) == ("feedback_00.zip", is_new) and "--repeat" in export.description
     assert recipients(grade({lms.submit("ann"): RIGHT}, listed=lms.download())) == ["ann", "bob"]
     lms.upload(out)
     assert not Review(out).export(lms.download()).exports
@@ -180,4 +184,39 @@ def test_a_groups_page_for_canvas_has_no_comment_on_its_submitter(typed, lms, gr
     done = grade({lms.submit("ann"): RIGHT}, policy=policy, lines="ann,00,,,Private.", listed=lms.download())
     [page] = done.feedback().values()
     assert recipients(done) == ["ann"] and b"Private." not in page and b"ann; bob" in page
-    assert "send these pages yourself" not in done.printed
+    assert "came in another way" not in done.printed
+
+
+def test_an_old_gradebook_gives_way_to_the_later_one(week, lms, grade, out):
+    old = lms.download()
+    grade(policy='[assignments.00]\nexercises = ["00"]', listed=old)
+    grade(week)
+    lms.edit("ann", 4.5)
+    lms.edit("cyd", "EX")
+    Review(out).export(lms.download())
+    done = grade(listed=old)
+    assert (done.canvas(), done.status) == ({"2": "3.00"}, 1) and "has used that later one" in done.printed
+    assert grade(None, "--repeat", listed=old).canvas() == {"1": "3.00", "2": "3.00", "3": "0.00"}
+
+
+def test_a_sections_gradebook_does_not_make_the_whole_classs_an_old_one(week, lms, grade):
+    whole = lms.download()
+    grade(week, listed=whole)
+    grade(listed=whole.split("bob")[0])
+    assert grade(lines="bob,00,1", listed=whole).canvas() == {"2": "4.00"}
+
+
+def test_the_review_says_that_a_group_reads_its_submitters_comments(lms, grade, out):
+    grade({"teamred_1_11_a.ipynb": RIGHT, "teamblue_2_12_a.ipynb": PARTLY}, listed=lms.download())
+    assert "all its members see" in Review(out).page("mark", learner="ann", assignment="00")
+
+
+def test_a_zero_from_an_earlier_release_stays_while_a_groups_members_are_unknown(grade, out):
+    grade({"ann/a.ipynb": RIGHT}, policy='[assignments.00]\nexercises = ["00"]', listed="learner\nann\nbob\n")
+    policy = 'class_list = "../class.csv"\n[assignments.00]\nexercises = ["00"]\ngroups = true'
+    path = out / "record/ledger.json"
+    ledger = json.loads(path.read_bytes())
+    assert grade(policy=policy).points == {"ann": 5}
+    del ledger["rows"]["bob"]["00"]["unasked"]  # The earlier formats lack this field.
+    path.write_text(json.dumps(ledger))
+    assert grade().points == grade().points == {"ann": 5, "bob": 0}

@@ -36,7 +36,7 @@ def waiting(results):
 def test_late_penalties_hold_back_nothing_and_are_left_with_one_click_for_good(lms, grade, out):
     done = grade(policy=f"{DEDUCTS}\naccept_changes = true", listed=lms.download())
     assert (done.canvas(), done.status, recipients(done)) == ({}, 0, ["ann", "bob"])
-    assert "2.5, set in Canvas" in done.printed and "No gradebook has shown" in grade().printed
+    assert "2.5, set in Canvas" in done.printed and "will check that these marks" in grade().printed
     review = Review(out)
     assert "Leave 2 late penalties" in review.compare(lms.download())
     review.export(lms.download(), leaves_late=True)
@@ -45,14 +45,14 @@ def test_late_penalties_hold_back_nothing_and_are_left_with_one_click_for_good(l
     grade(listed=canvas(["ann", "bob"]).download())  # An old gradebook takes nothing back.
     page = review.compare(lms.download())
     assert BUTTON not in page and "Left as they are in Canvas (2)" in page
-    done = grade(None, "--accept", listed=lms.download())
+    done = grade(None, "--accept", "--accept", "ann", listed=lms.download())
     assert (done.canvas(), done.status, done.points) == ({}, 0, {"ann": 3, "bob": 3})
     assert "except in the rows that you have left" in done.printed and not grade().results.reminders
 
 
 def test_a_left_row_returns_when_either_value_changes_and_can_be_replaced(lms, grade, out):
     Review(out).export(lms.download(), leaves_late=True)
-    assert grade(None, "--accept", "bob", listed=lms.download()).canvas() == {"2": "3.00"}
+    assert grade(None, "--accept", "bob:00", listed=lms.download()).canvas() == {"2": "3.00"}
     assert waiting(grade(lines="ann,00,1", listed=lms.download()).results) == ["ann", "bob"]
     Review(out).export(lms.download(), {"ann": "leave", "bob": "leave"})
     assert not grade().results.reminders
@@ -164,12 +164,11 @@ def test_a_repeated_command_replaces_a_value_only_once(is_blanket, grade, out):
     policy = f"accept_changes = {str(is_blanket).lower()}"
     assert grade({lms.submit("bob"): RIGHT}, *flags, policy=policy, listed=old).canvas() == {"1": "5.00"}
     lms.upload(out)
-    grade(listed=lms.download())
     done = grade(None, *flags, listed=old)
     assert not done.canvas() and "--accept needs --repeat" in done.printed
     assert grade(None, *flags, "--repeat", listed=old).canvas() == {"1": "5.00"}
 
 
 def test_a_policy_does_not_write_a_replaced_penalty_again_and_again(lms, grade, out):
-    grade(None, "--accept", "bob", policy=f"{DEDUCTS}\naccept_changes = true", listed=lms.download())
+    grade(None, "--accept", "bob:00", policy=f"{DEDUCTS}\naccept_changes = true", listed=lms.download())
     assert not any(row.is_written for row in Review(out).export(lms.download()).differences)

@@ -247,14 +247,14 @@ def test_a_learner_whom_the_gradebook_does_not_list_gets_no_row_and_is_named(lms
 
 def test_a_table_that_replaces_another_sections_names_the_marks_that_it_drops(lms, grade):
     done = grade(DAN, listed=other_section(lms))
-    assert done.canvas() == {"4": "5.00"} and "no file here has them any more: ann; bob; cyd" in done.printed
+    assert done.canvas() == {"4": "5.00"} and "have arrived: ann; bob; cyd" in done.printed
     assert grade(None, "--repeat", lines=BONUS, listed=lms.download()).canvas() == EVERYBODY
 
 
 def test_a_learner_who_has_left_causes_no_reminder(lms, grade, out):
     lms.upload(out)
     done = grade(listed="".join(line for line in lms.download().splitlines(True) if not line.startswith("bob")))
-    assert not list(out.glob("canvas_*")) and all("was deleted" in line for line in done.results.reminders)
+    assert not list(out.glob("canvas_*")) and not done.results.reminders
     assert not grade().results.reminders
 
 

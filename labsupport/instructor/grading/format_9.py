@@ -11,6 +11,8 @@ from typing import Any
 
 from labsupport.instructor.generated import Guard
 from labsupport.instructor.grading import record_paths
+from labsupport.instructor.grading.reports import tables
+from labsupport.instructor.grading.term import wrong_gradebooks
 from labsupport.instructor.grading.term.ledger import Ledger
 from labsupport.submissions import records
 
@@ -27,7 +29,8 @@ def convert(folder: Path, grades: Mapping[str, Any]) -> None:
             if row.exported and str(row.exported[-1]) == row.shown and not row.is_unchosen:
                 rows[name] = records.replace(row, packed=row.page, packed_with=ledger.class_list)
     outputs = Guard(folder, record_paths.OUTPUTS, folder).listed
-    ledger.tables = tuple(digest for name, digest in outputs.items() if name.startswith(("canvas_", "moodle_")))
+    written = [tables.read_csv(folder / name) for name in outputs if name.startswith(("canvas_", "moodle_"))]
+    ledger.tables = tuple(map(wrong_gradebooks.digest_of, written))
     ledger.save(folder)
 
 

@@ -413,7 +413,7 @@ def _show_export(found: Results, out: Path) -> None:
         print(
             f"To lower or replace a mark in {found.system}, add --accept LEARNER, or choose under Export in: {review}"
         )
-    for line in found.reminders:
+    for line in (*found.deletions, *found.reminders):
         print(printable(line))
     if earlier := [one.name for one in found.exports if not one.is_new and one.name.endswith(".csv")]:
         print(printable(f"From earlier exports, to import only if you have not done so yet: {', '.join(earlier)}."))

@@ -40,6 +40,7 @@ MAYBE_UNMATCHED = (
     "no submission was found for {name}, but some submissions are not matched with the class list; "
     "the 0 is exported after those are settled"
 )
+NO_WORK = "nothing"  # In `Folder.unasked`, it stands for the 0 of a learner without a submission.
 UNKNOWN_AUTHORS = (
     "Some anonymous or group submissions for {name} do not name all their authors, so listed learners without a "
     "submission get no mark instead of 0. To name a group's members, grade the download again with a list of the "
@@ -319,7 +320,8 @@ class Gradebook:
                 folder = folders.get(owner, Folder())
                 reasons = folder.doubts or ([] if folder.was_final else unsettled)
                 paper = self._whole(assignment, owner, dataclasses.replace(folder, doubts=reasons))
-                if not may_be_authors or folder.exported is not None or _has_own_decision(paper):
+                stands = folder.exported is not None or NO_WORK in folder.unasked
+                if not may_be_authors or stands or _has_own_decision(paper):
                     papers[owner] = paper
         if undated := [owner.name for owner, paper in papers.items() if _is_undated(paper)]:
             self._warnings.append(Reason(Kind.UNDATED, name=assignment.name, learners=some(undated)))

@@ -600,9 +600,10 @@ class Results:
         exports: The files that remain to be imported into an LMS.
         system: See `exporting.system_of`.
         differences: The decided marks in the gradebook that was given for this run.
-        withheld_pages: See `receipts.withheld_pages`.
+        withheld_pages, sent_pages: The feedback that stays out of the zip files. See `term.receipts`.
         fallen: See `exporting.fallen`. Only an export from the review has them.
         reminders: What the instructor must still do to bring every decided mark into the LMS.
+        deletions: A sentence on each file for the LMS that this run has deleted.
         changes_file: The table that ``--changes`` has named, or an empty string.
         changes: The marks that have changed since the last complete run.
         known_warnings: The warnings that the last complete run has already shown.
@@ -621,7 +622,9 @@ class Results:
     system: str = ""
     differences: tuple[Difference, ...] = ()
     withheld_pages: frozenset[tuple[str, str]] = frozenset()
+    sent_pages: frozenset[tuple[str, str]] = frozenset()
     reminders: tuple[str, ...] = ()
+    deletions: tuple[str, ...] = ()
     fallen: tuple[Change, ...] = ()
     changes_file: str = ""
     changes: tuple[Change, ...] = ()

@@ -288,7 +288,8 @@ def _look_up(owner: Owner, lms: LmsName | None, roster: Roster) -> _Result:
         if is_anonymous or roster.worksheet.name_column is None:
             return _Result([numbered])
     if is_canvas and roster.is_canvas:
-        return _Result(doubt=f"the gradebook export has no learner with the Canvas ID {owner.id}; export it again")
+        remedy = "a new one, under Export or in --class, may have them"
+        return _Result(doubt=f"the gradebook export has no learner with the Canvas ID {owner.id}; {remedy}")
     if not entries or (lms and lms.is_anonymous):
         return _Result(doubt=Reason(Kind.NOT_LISTED))
     if len(entries) > 1:

@@ -9,7 +9,6 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
-from labsupport.files import write_atomically
 from labsupport.instructor.grading.intake.lms_names import System
 from labsupport.instructor.grading.intake.submissions import HandIn
 from labsupport.instructor.grading.reports import canvas, feedback, group_feedback, moodle, tables
@@ -17,11 +16,12 @@ from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
 from labsupport.instructor.grading.results import Export, Learner, Paper, Results
 
-# Why a file is deleted, by its extension.
-DELETED = {
-    ".csv": "the marks have arrived or are out of date.",
-    ".zip": "each page's mark has arrived, is not exported yet or belongs to another gradebook.",
-}
+HAS_ARRIVED = "{file} was deleted, because it has been imported."
+OUT_OF_DATE = "{file} was deleted, because it is out of date."
+WAS_SENT = "{file} was deleted, because Canvas has the marks of its pages. {recovery}"
+MUST_WAIT = "{file} was deleted, because its pages wait for their marks, or for another gradebook."
+LACKS_SENT = " It leaves out the pages of earlier exports whose marks Canvas has. {recovery}"
+RECOVERY = "If you never uploaded those pages, run grade with --class and --repeat."
 
 
 def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequence[str], stamps: Stamps) -> Results:
@@ -31,34 +31,36 @@ def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequ
         names: The names of all assignments that have ever been exported.
     """
     listed = []
+    reasons = {}  # Why a file is no longer needed, by its name.
     for table in imports:
         if rows := table.written:
-            write_atomically(folder / table.file, tables.for_lms(table.render(rows)))
+            tables.write_csv(folder / table.file, table.render(rows))
             listed.append(Export(table.file, table.advice(len(rows)), is_new=True))
         elif table.keeps_file:
             listed.append(Export(table.file, "An earlier export wrote it. Import it only if you have not done so yet."))
+        elif table.was_imported:
+            reasons[table.file] = HAS_ARRIVED
+    left_out = results.withheld_pages | results.sent_pages
+    with_sent = {assignment for _, assignment in results.sent_pages}
+    with_withheld = {assignment for _, assignment in results.withheld_pages}
     with_news = {row.assignment for row in results.differences if row.is_written or row.has_new_page}
     for lesson in results.lessons:
-        own = _by_recipient(results, lesson, results.withheld_pages)
+        own = _by_recipient(results, lesson, left_out)
         if own.learners:
             path = folder / _archive_name(lesson.name)
             stamps.refresh(path, own.learners, functools.partial(feedback.write, own, lesson, path))
-            listed.append(Export(path.name, _feedback_advice(results, own, lesson), lesson.name in with_news))
+            advice = _feedback_advice(results, own, lesson)
+            advice += LACKS_SENT.format(recovery=RECOVERY) if lesson.name in with_sent else ""
+            listed.append(Export(path.name, advice, lesson.name in with_news))
+        elif lesson.name in with_sent | with_withheld:
+            reasons[_archive_name(lesson.name)] = WAS_SENT if lesson.name in with_sent else MUST_WAIT
     earlier = {file for name in names for file in names_for(name)}
     unneeded = {canvas.TOTALS, *earlier} - {export.name for export in listed}
-    deleted = sorted(name for name in unneeded if (folder / name).exists())
-    for name in deleted:
+    deletions = []
+    for name in sorted(name for name in unneeded if (folder / name).exists()):
         (folder / name).unlink()
-    return dataclasses.replace(results, exports=tuple(listed), reminders=(*results.reminders, *_announced(deleted)))
-
-
-def _announced(deleted: Sequence[str]) -> list[str]:
-    """Return a line on the deleted tables, and one on the deleted feedback."""
-    lines = []
-    for extension, reason in DELETED.items():
-        if names := [name for name in deleted if name.endswith(extension)]:
-            lines.append(f"{', '.join(names)} {'was' if len(names) == 1 else 'were'} deleted, because {reason}")
-    return lines
+        deletions.append(reasons.get(name, OUT_OF_DATE).format(file=name, recovery=RECOVERY))
+    return dataclasses.replace(results, exports=tuple(listed), deletions=tuple(deletions))
 
 
 def names_for(assignment: str) -> list[str]:
@@ -78,7 +80,7 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
     readers = {learner.name for _, members in _readers(results, lesson) for learner, _ in members}
     if without := [learner.name for learner, _ in papers if learner.name not in readers]:
-        advice += f" It has no file for work that came in another way, so send these pages yourself: {some(without)}."
+        advice += f" It has no file for work that came in another way, so send these from learners/: {some(without)}."
     if any(file.is_shared and file.system is System.CANVAS for _, paper in papers for file in paper.files):
         advice += " A group has one file, which reaches all members if Canvas knows the group."
     return advice

@@ -57,9 +57,9 @@ def _json(document: object) -> str:
     return json.dumps(document, indent=1, ensure_ascii=False) + "\n"
 
 
-def for_lms(rows: Iterable[Sequence[Any]]) -> bytes:
-    """Return rows as a CSV file for an LMS: in plain UTF-8, and without changing any cell."""
-    return _csv(rows).encode()
+def write_csv(path: Path, rows: Iterable[Sequence[Any]]) -> None:
+    """Write rows to a CSV file for an LMS: in plain UTF-8, and without changing any cell."""
+    write_atomically(path, _csv(rows))
 
 
 def write_for_people(path: Path, rows: Iterable[Sequence[Any]]) -> None:

@@ -51,6 +51,12 @@ class Import:
         return [row for row in rows if tuple(row.cells) in stored or tuple(self.render([row])[-1]) in stored]
 
     @property
+    def was_imported(self) -> bool:
+        """Whether the given gradebook has the marks of the earlier file, apart from what the instructor leaves."""
+        compared = [row for row in self.stored_rows if self.is_given and row.is_listed]
+        return bool(compared) and all(row.is_delivered for row in compared)
+
+    @property
     def keeps_file(self) -> bool:
         """Whether the earlier file stays, because each of its rows is still right and the LMS may lack one of them."""
         rows = self.stored_rows

@@ -169,6 +169,17 @@ class Item:
             return [one for one in everything if not one.version]
         return [one for one in everything if one.scope == answer.mark.exercise.id and one.version in answer.work]
 
+    @property
+    def needs_penalty(self) -> bool:
+        """Whether the queue asks about late work from which the LMS deducts nothing."""
+        return any(kind_of(one) is Kind.LATE_OUTSIDE_LMS for one in (self.paper.open if self.paper else ()))
+
+    @property
+    def stands_for_group(self) -> bool:
+        """Whether the work is a group's file from Canvas, and no class list names the other members."""
+        is_of_group = any(file.canvas_file_id and file.lms and file.lms.is_group for file in self.files)
+        return is_of_group and not self.partners
+
     def reasons_on(self, answer: Answer) -> list[str]:
         """Return the reasons in the queue that ask for the mark of a written answer in another version."""
         labels = {one.label for one in answer.versions}

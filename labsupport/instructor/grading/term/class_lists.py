@@ -48,6 +48,8 @@ class ClassLists:
         self.is_repeated = self.name in history
         self.history = tuple(filter(None, dict.fromkeys([*history, self.name])))
         self.recent = tuple(filter(None, dict.fromkeys([self.name, previous, *recent, *reversed(self.history)])))
+        earlier = list(dict.fromkeys([previous, *recent, *reversed(history)]))
+        self._given_since = earlier[: earlier.index(self.name)] if self.is_repeated else []
         people = People()
         for name in self.history:
             self._read[name] = people.link(name, self[name])
@@ -78,9 +80,21 @@ class ClassLists:
     @property
     def canvas(self) -> roster.Roster | None:
         """The latest gradebook from Canvas, unless a worksheet from Moodle has followed it."""
-        for name in (self.name, *reversed(self.history)):
+        for name in self.recent:
             if self[name].is_canvas or self[name].worksheet:
                 return self[name] if self[name].is_canvas else None
+        return None
+
+    @property
+    def later_gradebook(self) -> Path | None:
+        """The copy of a gradebook from Canvas that was given after the current one, and differs in a learner's row."""
+        if not self.current.is_canvas:
+            return None
+        for name in (name for name in self._given_since if self[name].is_canvas):
+            for entry in self[name].entries:
+                own = self.current.counterpart(entry)
+                if own and own.row.cells != entry.row.cells:
+                    return self._folder / name
         return None
 
     def groups(self, download: Download) -> set[frozenset[str]]:

@@ -213,7 +213,7 @@ def _is_left(row: Difference, known: Row, consent: Consent) -> bool:
     if row.key in consent.rows:
         return consent.rows[row.key] == LEAVE
     was_left = known.left_mark == score_of(row) and is_unchanged(row, known.left.get(student_of(row), ""))
-    return was_left and not consent.accepted.names_learner(row.learner, row.assignment)
+    return was_left and not consent.accepted.names_only(row.learner, row.assignment)
 
 
 def _is_written(row: Difference, known: Row, consent: Consent, is_fresh: bool) -> bool:
@@ -241,9 +241,9 @@ def _is_chosen(row: Difference, known: Row, consent: Consent) -> bool:
         return consent.accepted.includes(row.learner, ALL)
     if paper.change.accepted == row.points != known.accepted and known.exported[-1:] != (score_of(row),):
         return True
-    # Canvas deducts after each import, so ``accept_changes`` would have every export write the mark again.
+    # Canvas deducts after each import, so a choice for many rows would have every export write the mark again.
     if row.may_be_penalty or (row.is_late_in_canvas and _was_replaced(row, known)):
-        return consent.accepted.names(row.learner, row.assignment)
+        return consent.accepted.names_only(row.learner, row.assignment)
     # A mark that was typed for a learner without a submission is usually for work that came in another way.
     if row.status is Status.TYPED and not paper.change and (paper.is_stray or not paper.has_work):
         return consent.accepted.names_learner(row.learner, row.assignment)

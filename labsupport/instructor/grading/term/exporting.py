@@ -7,12 +7,11 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from labsupport.documents import versions
 from labsupport.instructor.grading.intake.lms_names import System
 from labsupport.instructor.grading.reports import canvas, moodle, tables
 from labsupport.instructor.grading.reports.upload import Import, named, some
 from labsupport.instructor.grading.results import Change, Learner, Paper, Results, Status
-from labsupport.instructor.grading.term import deliveries, receipts
+from labsupport.instructor.grading.term import deliveries, receipts, wrong_gradebooks
 from labsupport.instructor.grading.term.class_lists import ClassLists
 from labsupport.instructor.grading.term.deliveries import Consent
 from labsupport.instructor.grading.term.ledger import Ledger, Score
@@ -67,7 +66,7 @@ def planned(
         deliveries.choose(ledger, given, consent)
         for table in given:
             receipts.record(ledger, table, consent, lists.name)
-    written = [versions.digest(tables.for_lms(table.render(table.written))) for table in given if table.written]
+    written = [wrong_gradebooks.digest_of(table.render(table.written)) for table in given if table.written]
     ledger.tables = tuple(dict.fromkeys([*ledger.tables, *written]))
     reminders = [SAME_FILE] if is_given and roster.is_canvas and lists.is_repeated else []
     for table in given:
@@ -86,7 +85,8 @@ def planned(
         unresolved=(*results.unresolved, *(line for plan in reported for line in plan.unresolved)),
         system=system,
         differences=tuple(row for table in given for row in table.rows if row.is_listed),
-        withheld_pages=receipts.withheld_pages(results, ledger, imports, packs_all),
+        withheld_pages=receipts.withheld_pages(results, ledger, imports),
+        sent_pages=frozenset() if packs_all else receipts.sent_pages(results, ledger),
         reminders=tuple(reminders),
     )
     return results, imports
@@ -117,7 +117,8 @@ def _missing(
     if others := {name: len(own) for name, own in names.items() if name not in covered}:
         count = sum(others.values())
         marks = "1 mark has" if count == 1 else f"{count} marks have"
-        lines.append(Reason(Kind.UNEXPORTED, marks=marks, names=", ".join(others), source=_source(system)))
+        source = "gradebook" if system == "Canvas" else "grading worksheet for each assignment"
+        lines.append(Reason(Kind.UNEXPORTED, marks=marks, names=", ".join(others), source=source))
     return lines
 
 
@@ -135,13 +136,8 @@ def _unconfirmed(results: Results, ledger: Ledger, imports: Sequence[Import], sy
         is_on_its_way = row.written_with and row.is_exported(Score(paper.exported_points, assignment.points))
         if is_on_its_way and (learner.name, assignment.name) not in accounted_for:
             names[assignment.name].append(learner.name)
-    return [
-        Reason(Kind.UNCONFIRMED, name=named(one), names=some(own), source=_source(system)) for one, own in names.items()
-    ]
-
-
-def _source(system: str) -> str:
-    return "gradebook" if system == "Canvas" else "grading worksheet for each assignment"
+    source = "gradebook" if system == "Canvas" else "worksheet"
+    return [Reason(Kind.UNCONFIRMED, name=named(one), names=some(own), source=source) for one, own in names.items()]
 
 
 def fallen(results: Results, ledger: Ledger) -> tuple[Change, ...]:

@@ -17,7 +17,7 @@ from labsupport.files import write_atomically
 from labsupport.instructor.grading import record_paths
 from labsupport.instructor.grading.bases import Standing
 from labsupport.instructor.grading.collect import Notebook
-from labsupport.instructor.grading.gradebook import Filed, Folder
+from labsupport.instructor.grading.gradebook import NO_WORK, Filed, Folder
 from labsupport.instructor.grading.intake.names import Match
 from labsupport.instructor.grading.intake.people import first_list
 from labsupport.instructor.grading.intake.submissions import by_key, index_of
@@ -116,7 +116,7 @@ class Row:
         """The work for which a release without `grading.doubts` has given a final mark."""
         if self.unasked is not None:
             return self.unasked
-        return () if self.shown in (UNDECIDED, "excused") else self.work
+        return () if self.shown in (UNDECIDED, "excused", NO_MARK) else self.work or (NO_WORK,)
 
     def is_exported(self, score: Score) -> bool:
         """Return whether the LMS needs no row for this mark, because it was the last one written or its row is left."""
@@ -162,7 +162,7 @@ class Ledger:
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
         unfinished: The `Difference.key` of each row that an export has chosen to write, until a file has it.
-        tables: The digest of every table that was written for an LMS.
+        tables: The `wrong_gradebooks.digest_of` of every table that was written for an LMS.
         versions: The `Work.labels` by learner and lesson. A removed version stays, so that no label is used again.
     """
 

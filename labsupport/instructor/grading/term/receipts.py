@@ -76,8 +76,8 @@ def _note_imported_files(ledger: Ledger, table: Import) -> None:
         elif row.status is Status.SAME and row.points and not is_unchanged(row, known.lms_text):
             arrived.add(known.written_with)
     for learner in table.absent:
-        known = ledger.rows[learner].get(table.assignment)
-        if known and known.written_with in arrived - lacking:
+        known = ledger.rows[learner].get(table.assignment, Row())
+        if known.written_with and known.written_with in arrived - lacking:
             ledger.rows[learner][table.assignment] = records.replace(known, written_with="")
 
 
@@ -138,15 +138,21 @@ def _waits_for_mark(known: Row, score: Score) -> bool:
     return known.is_unchosen or (bool(known.exported) and not known.is_exported(score))
 
 
-def withheld_pages(
-    results: Results, ledger: Ledger, imports: Sequence[Import], packs_all: bool
-) -> frozenset[tuple[str, str]]:
-    """Return the learner and the assignment of each page that stays out of the feedback's zip file."""
+def withheld_pages(results: Results, ledger: Ledger, imports: Sequence[Import]) -> frozenset[tuple[str, str]]:
+    """Return the learner and the assignment of each page that waits for its mark, or for another gradebook."""
     withheld = {(learner, table.assignment) for table in imports for learner in table.absent}
     for learner, paper in results.all_papers:
         name = paper.lesson.name
-        known = ledger.rows[learner.name][name]
-        is_sent = bool(known.packed) and not known.packed_with and known.packed == known.page
-        if (is_sent and not packs_all) or _waits_for_mark(known, Score(paper.exported_points, paper.lesson.points)):
+        if _waits_for_mark(ledger.rows[learner.name][name], Score(paper.exported_points, paper.lesson.points)):
             withheld.add((learner.name, name))
     return frozenset(withheld)
+
+
+def sent_pages(results: Results, ledger: Ledger) -> frozenset[tuple[str, str]]:
+    """Return the learner and the assignment of each page that has been sent, and has not changed since."""
+    sent = set()
+    for learner, paper in results.all_papers:
+        known = ledger.rows[learner.name][paper.lesson.name]
+        if known.packed and not known.packed_with and known.packed == known.page:
+            sent.add((learner.name, paper.lesson.name))
+    return frozenset(sent)

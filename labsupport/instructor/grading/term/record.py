@@ -126,14 +126,19 @@ class Term:
         # Learners who hand in their whole folder include the tour, so it counts only where it is assigned.
         self._counted = {key: one for key, one in lessons.items() if key in assigned or not catalogue.is_stop(key)}
         class_list = options.roster or self._path(self.policy.class_list)
-        if class_list:
-            wrong_gradebooks.refuse_own_table(class_list, self.ledger)
         is_same_list = not options.roster and self.policy.class_list == self.ledger.class_list_path
         history = [*self.ledger.class_lists, *(name for one in downloads for name in one.class_lists)]
         previous = self.ledger.class_list
         kept = previous if is_same_list else ""
         self.lists = ClassLists(out, class_list, kept, [*history, previous], self.ledger.recent_lists)
-        if options.roster and options.chosen is not None:  # A browser's upload has no path but that of its copy.
+        later = self.lists.later_gradebook if options.roster and not options.repeat else None
+        if later:  # A repeated command would otherwise undo the marks and excuses that were entered in Canvas since.
+            self._warnings.append(wrong_gradebooks.OLD)
+            self.lists = ClassLists(out, later, kept, [*history, previous], self.ledger.recent_lists)
+        if class_list:
+            wrong_gradebooks.refuse_own_table(class_list.name, self.lists, self.ledger)
+        # A browser's upload has no path but that of its copy.
+        if later or (options.roster and options.chosen is not None):
             self._file.set("class_list", value=f"{record_paths.CLASS_LISTS}/{self.lists.name}")
             self.policy = self._file.policy(lessons)
         self.bases = bases.read(out)

@@ -50,6 +50,10 @@ class Selection:
         """Return whether one learner's mark for one assignment is selected."""
         return self._is_all or self.names(learner, assignment)
 
+    def names_only(self, learner: str, assignment: str) -> bool:
+        """Return whether the option selects that mark as LEARNER:ASSIGNMENT."""
+        return (learner, assignment) in self._pairs
+
     def names_learner(self, learner: str, assignment: str) -> bool:
         """Return whether the option selects that mark by the learner's name, and not along with everybody's."""
         return not self._pairs.isdisjoint([(learner, assignment), (learner, ALL)])

@@ -2,23 +2,39 @@
 
 from __future__ import annotations
 
-import os
-from pathlib import Path
+from collections.abc import Iterable, Sequence
 
 from labsupport.errors import LearnerError
-from labsupport.instructor.generated import digest_of
 from labsupport.instructor.grading.gradebook import Filed
+from labsupport.instructor.grading.intake.spreadsheets import number
+from labsupport.instructor.grading.reports import canvas
 from labsupport.instructor.grading.term.class_lists import ClassLists
 from labsupport.instructor.grading.term.ledger import Ledger
+from labsupport.instructor.grading.term.submitted import short_hash
 
 DOWNLOAD = "download Canvas's gradebook, or the assignment's grading worksheet from Moodle, and use that file"
+OLD = (
+    "You gave this gradebook before, and a different one since, so the grader has used that later one. "
+    "If you have just downloaded this one, add --repeat."
+)
 
 
-def refuse_own_table(path: Path, ledger: Ledger) -> None:
+def digest_of(table: Iterable[Sequence[str]]) -> str:
+    """Return a hash of a table's values, which stays the same when a spreadsheet saves the table again."""
+    rows = []
+    for row in table:
+        cells = [cell.strip() for cell in row if cell.strip()]
+        if cells[:1] != [canvas.POINTS_POSSIBLE[0].strip()]:
+            rows.append([cell if number(cell) is None else number(cell) for cell in cells])
+    return short_hash(rows)
+
+
+def refuse_own_table(file_name: str, lists: ClassLists, ledger: Ledger) -> None:
     """Raise `LearnerError` for a table that an export has written, whose marks would all count as delivered."""
-    if os.path.isfile(path) and os.access(path, os.R_OK) and digest_of(path) in ledger.tables:
+    given = lists.current
+    if not lists.is_repeated and digest_of([given.header, *(one.row.cells for one in given.entries)]) in ledger.tables:
         raise LearnerError(
-            f"{path.name} is a file that the grader wrote for you to import, and not a gradebook.", do=DOWNLOAD
+            f"{file_name} is a file that the grader wrote for you to import, and not a gradebook.", do=DOWNLOAD
         )
 
 
