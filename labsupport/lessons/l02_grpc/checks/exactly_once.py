@@ -36,7 +36,8 @@ ACCOUNTS = ("giro", "savings", "travel")
 ROUND_STEPS = 5
 DEPOSITS_BETWEEN_DUPLICATES = 300
 RETRYABLE = (StatusCode.UNAVAILABLE, StatusCode.DEADLINE_EXCEEDED)
-BATCH_SIZE = 3_000  # Each round of the memory test makes this many deposits.
+WARM_UP_SIZE = 500  # These deposits cause a bank's one-time allocations.
+BATCH_SIZE = 3_000  # The memory test measures this many deposits.
 BATCH_LIMIT_S = 1.0  # A batch ends after this time, in case the bank is slow.
 # A bank that makes fewer deposits than this in a batch waits on purpose, so more batches would take too long.
 MIN_BATCH_SIZE = 200
@@ -54,6 +55,7 @@ def kept_bytes() -> int:
     """
     if not tracemalloc.is_tracing():
         tracemalloc.start()
+        return 0
     gc.collect()
     size, _ = tracemalloc.get_traced_memory()
     return size
@@ -477,9 +479,9 @@ class BankStage(GrpcStage):
         last_number = 1
         first = self.deposit(old)
         after = self.ask_unseen("kept_bytes")
-        for _ in range(2):  # Only the last round counts, because the first includes one-time allocations.
+        for size in (WARM_UP_SIZE, BATCH_SIZE):  # Only the last round counts.
             before = after
-            deposits = self.deposit_many(BATCH_SIZE, old.client, last_number + 1)
+            deposits = self.deposit_many(size, old.client, last_number + 1)
             last_number += deposits
             after = self.ask_unseen("kept_bytes")
             bytes_per_deposit = (after - before - MEMORY_NOISE_BYTES) / deposits
