@@ -11,7 +11,8 @@ A migration keeps the random seed and the verdicts. A folder in a newer format i
     format 7   A line of changes.csv can name a version of the work. One that names none keeps its meaning.
     format 8   Each decision has one subject, and only an export remembers a mark as written; see `format_8`.
                All tables are in Unicode; see `recoding`.
-    format 9   The ledger knows which marks and pages have been delivered, and which rows are left; see `format_9`.
+    format 9   The ledger knows which marks and pages have been delivered, and which rows are left.
+               See `term.earlier_receipts`.
 
 A migration from a format before 4 first copies the old files to ``format-N/``. Every migration replaces the journal
 last, in one atomic step. If it is interrupted, the folder still has its old format, and the next run starts it again.
@@ -33,7 +34,7 @@ from labsupport import formats
 from labsupport.documents import backups
 from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import locked, write_atomically
-from labsupport.instructor.grading import format_8, format_9, journal, outputs, recoding
+from labsupport.instructor.grading import format_8, journal, outputs, recoding
 from labsupport.instructor.grading.intake import instructor, table_text
 from labsupport.instructor.grading.reports import pages, tables
 from labsupport.node.verdict import Outcome, Verdict
@@ -114,7 +115,6 @@ def _migrate(folder: Path, found: int) -> None:
             recoding.store_tables_as_utf8(folder, found)
             format_8.convert(folder)
             _retire_tables(folder)
-        format_9.convert(folder, read_grades(folder))
         path = folder / journal.FILE_NAME
         old, new = (json.dumps([journal.FORMAT, number]).encode() for number in (found, formats.RESULTS.current))
         write_atomically(path, path.read_bytes().replace(old, new, 1))

@@ -161,6 +161,7 @@ class Ledger:
         addressees: See `Addressees`.
         totals: The different term totals that were exported, by the learner's ID or else name.
         has_deliveries: Whether `totals` and each `Row.comments` are complete. Earlier releases recorded neither.
+        has_receipts: Whether `tables` and each `Row.packed` are filled in. See `term.earlier_receipts`.
         unfinished: The `Difference.key` of each row that an export has chosen to write, until a file has it.
         tables: The `wrong_gradebooks.digest_of` of every table that was written for an LMS.
         versions: The `Work.labels` by learner and lesson. A removed version stays, so that no label is used again.
@@ -180,6 +181,7 @@ class Ledger:
     addressees: dict[str, str] = dataclasses.field(default_factory=dict)
     totals: dict[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
     has_deliveries: bool = False
+    has_receipts: bool = False
     unfinished: tuple[str, ...] = ()
     tables: tuple[str, ...] = ()
     versions: dict[str, dict[str, tuple[str, ...]]] = dataclasses.field(default_factory=dict)

@@ -35,6 +35,7 @@ from labsupport.instructor.grading.term import (
     deadlines,
     earlier,
     earlier_comments,
+    earlier_receipts,
     exporting,
     extensions,
     misplaced,
@@ -135,14 +136,14 @@ class Term:
         if later:  # A repeated command would otherwise undo the marks and excuses that were entered in Canvas since.
             self._warnings.append(wrong_gradebooks.OLD)
             self.lists = ClassLists(out, later, kept, [*history, previous], self.ledger.recent_lists)
-        if class_list:
-            wrong_gradebooks.refuse_own_table(class_list.name, self.lists, self.ledger)
         # A browser's upload has no path but that of its copy.
         if later or (options.roster and options.chosen is not None):
             self._file.set("class_list", value=f"{record_paths.CLASS_LISTS}/{self.lists.name}")
             self.policy = self._file.policy(lessons)
         self.bases = bases.read(out)
         self._begin(self.read_changes())
+        if class_list:
+            wrong_gradebooks.refuse_own_table(class_list.name, self.lists, self.ledger)
         self.reviewed = reviewed.Reviewed(out)
         # A run takes minutes, so the table is compared as it was when its decisions were read.
         self._table = self.table_of_changes(self.changes_path) if self.reviewed.lines else None
@@ -151,6 +152,7 @@ class Term:
 
     def _begin(self, changes: instructor.Changes) -> None:
         """Relate the decisions to a ledger that has just been read."""
+        earlier_receipts.adopt(self.ledger, self._out)
         if not self.ledger.class_lists:  # Format 4 knew its learners only by name.
             entries = self.lists[self.ledger.class_list].entries
             self.ledger.people = {entry.name: entry.key for entry in entries if entry.name in self.ledger.rows}

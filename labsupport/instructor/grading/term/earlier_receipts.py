@@ -1,7 +1,4 @@
-"""Convert the ledger of a results folder in format 4 to 8. After an interruption, it runs again on its own result.
-
-Those formats packed every exported mark's feedback page, and recorded neither that nor the tables that they wrote.
-"""
+"""Complete a ledger of format 8 or earlier, which recorded neither the feedback pages nor the tables for the LMS."""
 
 from __future__ import annotations
 
@@ -10,19 +7,19 @@ from pathlib import Path
 from typing import Any
 
 from labsupport.instructor.generated import Guard
-from labsupport.instructor.grading import record_paths
+from labsupport.instructor.grading import migration, record_paths
 from labsupport.instructor.grading.reports import tables
 from labsupport.instructor.grading.term import wrong_gradebooks
 from labsupport.instructor.grading.term.ledger import Ledger
 from labsupport.submissions import records
 
 
-def convert(folder: Path, grades: Mapping[str, Any]) -> None:
-    """Note the pages and the tables that the last run has left in the folder. `grades` is its grades.json."""
-    ledger = Ledger.read(folder)
-    if not ledger:
+def adopt(ledger: Ledger, folder: Path) -> None:
+    """Note the pages and the tables that the last run has left in the results folder."""
+    if ledger.has_receipts:
         return
-    remarks = _remarks(grades)
+    ledger.has_receipts = True
+    remarks = _remarks(migration.read_grades(folder))
     for learner, rows in ledger.rows.items():
         for name, stored in rows.items():
             row = records.replace(stored, remarks=remarks.get((learner, name), ()))
@@ -31,7 +28,6 @@ def convert(folder: Path, grades: Mapping[str, Any]) -> None:
     outputs = Guard(folder, record_paths.OUTPUTS, folder).listed
     written = [tables.read_csv(folder / name) for name in outputs if name.startswith(("canvas_", "moodle_"))]
     ledger.tables = tuple(map(wrong_gradebooks.digest_of, written))
-    ledger.save(folder)
 
 
 def _remarks(grades: Mapping[str, Any]) -> dict[tuple[str, str], tuple[str, ...]]:
