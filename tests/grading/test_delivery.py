@@ -195,7 +195,8 @@ def test_an_old_gradebook_gives_way_to_the_later_one(week, lms, grade, out):
     lms.edit("cyd", "EX")
     Review(out).export(lms.download())
     done = grade(listed=old)
-    assert (done.canvas(), done.status) == ({"2": "3.00"}, 1) and "has used that later one" in done.printed
+    assert (done.canvas(), done.status) == ({"2": "3.00"}, 0) and "nothing was exported" in done.printed
+    assert not done.results.differences and done.column()["cyd"] == "EX"
     assert grade(None, "--repeat", listed=old).canvas() == {"1": "3.00", "2": "3.00", "3": "0.00"}
 
 

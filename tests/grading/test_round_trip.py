@@ -202,7 +202,7 @@ def test_an_old_gradebook_repeats_no_row_over_a_typed_mark(lms, grade, out):
     grade(listed=lms.download())
     grade(lines=BONUS, listed=old)
     lms.upload(out)
-    assert marks(lms) == [4, 2, 4]
+    assert marks(lms) == [3, 2, 4]
 
 
 @pytest.mark.parametrize("has_gradebook", [False, True])

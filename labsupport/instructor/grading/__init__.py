@@ -14,7 +14,8 @@
    learner's marks for one assignment are a *paper*. `best_version` chooses the notebook that counts. `decisions` finds
    the lines of changes.csv that apply, and `resubmissions` asks what new work means for them.
 8. Compare. `term.ledger` remembers the marks of earlier runs, and explains each change. `term.deliveries` compares the
-   marks with the gradebook that the instructor has given, and chooses the rows to export.
+   marks with the gradebook that the instructor has given, and chooses the rows to export. `term.receipts` remembers
+   which marks and feedback pages have arrived.
 9. Report. `reports` writes the tables, the pages and the LMS exports.
 10. Review. `review` serves forms that edit changes.csv. It repeats Mark for the affected assignment, and records marks
     only with an export.

@@ -21,7 +21,7 @@ OUT_OF_DATE = "{file} was deleted, because it is out of date."
 WAS_SENT = "{file} was deleted, because Canvas has the marks of its pages. {recovery}"
 MUST_WAIT = "{file} was deleted, because its pages wait for their marks, or for another gradebook."
 LACKS_SENT = " It leaves out the pages of earlier exports whose marks Canvas has. {recovery}"
-RECOVERY = "If you never uploaded those pages, run grade with --class and --repeat."
+RECOVERY = "To pack every page again, run grade with --repeat and a newly downloaded gradebook in --class."
 
 
 def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequence[str], stamps: Stamps) -> Results:

@@ -133,6 +133,7 @@ class Term:
         kept = previous if is_same_list else ""
         self.lists = ClassLists(out, class_list, kept, [*history, previous], self.ledger.recent_lists)
         later = self.lists.later_gradebook if options.roster and not options.repeat else None
+        self._is_export = bool(options.roster) and not later
         if later:  # A repeated command would otherwise undo the marks and excuses that were entered in Canvas since.
             self._warnings.append(wrong_gradebooks.OLD)
             self.lists = ClassLists(out, later, kept, [*history, previous], self.ledger.recent_lists)
@@ -708,7 +709,7 @@ class Term:
         comments = earlier_comments.known(ledger, filed, verdicts, sheets)
         # The Export page repeats the marks that a gradebook lacks, but never the feedback that was sent.
         packs_all = options.repeat and options.chosen is None
-        consent = Consent(self._accepted, options.chosen or {}, options.repeat, packs_all) if options.roster else None
+        consent = Consent(self._accepted, options.chosen or {}, options.repeat, packs_all) if self._is_export else None
         if options.chosen is not None:
             found = dataclasses.replace(found, fallen=exporting.fallen(found, ledger))
         return exporting.planned(found, ledger, self.lists, sheets, comments, consent, self._out)
