@@ -25,6 +25,8 @@ TOP_FILES = (
 OWN_CHECKS = f"lessons/{catalogue.CHECKS_FOLDER}/"  # This folder has the checks of an instructor's own lessons.
 GLOSSARY = "CONCEPTS.md"
 TEACHING_PAGE = "docs/teaching.md"
+# `release` rewrites these pages in an adapted clone. Up to release 1.4.0, the planning tables had a page of their own.
+GENERATED_PAGES = (f"lessons/{GLOSSARY}", TEACHING_PAGE, "docs/planning.md")
 FOR_LEARNERS = (*TOP_FILES, *shipped.FOLDERS)  # An edition takes its files from these entries.
 # The notebooks link to these pages in lessons/.
 LESSON_PAGES = (GLOSSARY, "SOURCE_DOCUMENT.md", "TOOLS.md")

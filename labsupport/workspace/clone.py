@@ -15,13 +15,14 @@ import sys
 from collections.abc import Mapping
 
 from labsupport.documents import edition_files, versions
+from labsupport.documents.edition_files import GENERATED_PAGES
 from labsupport.errors import LearnerError, SetupError
 from labsupport.processes import orphans
 from labsupport.workspace import merge, trust
 from labsupport.workspace.folder import Folder, with_label
 from labsupport.workspace.history import LESSON_ASSETS, History
 from labsupport.workspace.repository import Entry, Repository
-from labsupport.workspace.three_way import GENERATED_PAGES, Conflict, Merger, Result, merge_generated_page
+from labsupport.workspace.three_way import Conflict, Merger, Result, merge_generated_page
 
 
 @dataclasses.dataclass

@@ -22,7 +22,6 @@ from typing import Any
 
 from labsupport import locations
 from labsupport.documents import conflicts
-from labsupport.documents.edition_files import GLOSSARY, TEACHING_PAGE
 from labsupport.documents.versions import cell_digest, slide_type_of, source_of
 from labsupport.errors import SetupError
 from labsupport.processes import orphans
@@ -34,8 +33,6 @@ from labsupport.workspace.repository import Repository
 QUOTE_HEADING = f"{conflicts.HEADING} It came from Git, and the cell was edited here too."
 DELETED_HERE = "You had deleted the cell `{}`, and the incoming commits changed it."
 DELETED_THERE = "The incoming commits deleted the cell `{}`, and you had changed it."
-# `release` rewrites these pages in an adapted clone. Up to release 1.4.0, the planning tables had a page of their own.
-GENERATED_PAGES = (f"lessons/{GLOSSARY}", TEACHING_PAGE, "docs/planning.md")
 ABSENT = object()  # This is the value of a key that one version of the metadata lacks.
 
 

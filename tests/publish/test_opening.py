@@ -6,19 +6,21 @@ The notebooks are model-written.
 from __future__ import annotations
 
 import base64
+import dataclasses
 import datetime
 import zipfile
 
 import pytest
 
 from labsupport.errors import LearnerError
-from labsupport.instructor.edition import selection
+from labsupport.instructor.edition import glossary, planning, selection
 from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.lessons import catalogue, route
 from tests.publish import test_handout
+from tests.publish.editing import text_cell
 from tests.publish.test_edits import course  # noqa: F401
 from tests.publish.test_own_material import ESSAY, command, received  # noqa: F401
-from tests.publish.test_selection import write
+from tests.publish.test_selection import notebook, write
 from tests.questions.authoring import save, solution, text
 
 PAST, AHEAD = 'opens = "2020-01-01"', 'opens = "2999-01-01"'
@@ -63,6 +65,73 @@ def test_nothing_of_an_exam_goes_out_before_it_opens_and_all_of_it_afterward(own
     files = {EXAM, "lessons/midterm.png", "lessons/midterm.md", "lessons/midterm.csv", "lessons/logs/midterm.log"}
     assert files <= received(own / "edition")
     assert [one.name for one in route.read(own / "edition")] == ["homework", "midterm"]
+
+
+def test_the_files_of_a_notebook_that_the_editions_term_does_not_know_stay_out(own, command):  # noqa: F811
+    plan(own)
+    term = own / "term.toml"
+    term.write_text(term.read_text().partition("[assignments.midterm]")[0])
+    given = {HOMEWORK, "lessons/both.png", "lessons/syllabus.md"}
+    assert "kept back lessons/midterm.md" in command(RELEASE)
+    assert received(own / "edition") == given
+
+    # Learners already have the syllabus, so a draft's link does not take it away.
+    save(own / "ours/solutions/62_final.ipynb", [text("[The sheet](final.md) [Rules](syllabus.md)"), ESSAY])
+    write(own / "ours", {"lessons/final.md": b"", selection.LIST: b"lessons/syllabus.md\nlessons/final.md"})
+    write(own / "ours/lessons", {"syllabus.md": b"[Dates](dates.csv)", "dates.csv": b""})
+    given.add("lessons/dates.csv")
+    command("release --for-learners edition --extra ours")
+    assert received(own / "edition") == given
+    command(f"{RELEASE} --include lessons/final.md")
+    assert received(own / "edition") == given | {"lessons/final.md"}
+
+
+@pytest.mark.parametrize(
+    ("page", "name"),
+    [("syllabus.md", "midterm.md"), ("syllabus.md", "midterm.csv"), ("homework.md", "midterm.png")],
+)
+def test_a_page_that_links_to_a_file_of_an_exam_stops_the_release_until_it_opens(own, command, page, name):  # noqa: F811
+    save(own / "ours/solutions/60_homework.ipynb", [text("[The sheet](homework.md)"), ESSAY])
+    write(own / "ours/lessons", {"homework.md": b""} | {page: f"[Exam]({name})".encode()})
+    plan(own)
+    refusal = " ".join(command(RELEASE, status=2).split())
+    assert f"lessons/{page} refers to lessons/{name}" in refusal and EXAM in refusal
+    assert not (own / "edition").exists()
+    plan(own, exam=PAST)
+    command(RELEASE)
+    assert f"lessons/{name}" in received(own / "edition")
+
+
+def test_a_page_still_brings_the_files_that_are_not_the_exams_alone(own, command):  # noqa: F811
+    save(own / "ours/solutions/60_homework.ipynb", [text("![](both.png) [Rules](rules.md)"), ESSAY])
+    save(own / "ours/solutions/61_midterm.ipynb", [text("![](both.png) [Rules](rules.md)"), ESSAY])
+    files = {"syllabus.md": b"![](both.png) [Dates](dates.csv)", "dates.csv": b"", "rules.md": b"![](logo.png)"}
+    write(own / "ours/lessons", files | {"logo.png": b""})
+    plan(own)
+    command(RELEASE)
+    assert {f"lessons/{name}" for name in (*files, "both.png", "logo.png")} <= received(own / "edition")
+
+
+def test_a_forks_withheld_lesson_leaves_no_title_key_term_or_listed_file(course, monkeypatch):  # noqa: F811
+    first = catalogue.lessons()[0]
+    exam = dataclasses.replace(first, notebook="61_midterm", title="Xyzzy title", exercises=())
+    monkeypatch.setattr(catalogue, "lessons", lambda: (first, exam))
+    monkeypatch.setattr(catalogue, "is_built_in", lambda number: True)
+    monkeypatch.setattr(catalogue, "solved_notebook", lambda one: course / f"solutions/{one.notebook}.ipynb")
+    cells = [text_cell("key-terms", "| **Xyzzy term** | See [the sheet](sheet.md). |")]
+    solved = course / "solutions/61_midterm.ipynb"
+    solved.write_bytes(notebook(*cells))
+    files = {
+        "lessons/CONCEPTS.md": glossary.page(sorted(course.glob("solutions/*.ipynb"))).encode(),
+        "docs/teaching.md": f"| {planning._link(first)} |\n| {planning._link(exam)} |\n".encode(),
+        "lessons/sheet.md": b"Xyzzy question",
+    }
+    write(course, files | {selection.LIST: b"lessons/sheet.md"})
+    released = selection.Selection(course).final()
+    assert all(b"Xyzzy" in released[name] for name in files)
+    withheld = selection.Selection(course, [EXAM]).final()
+    assert [name for name, data in withheld.items() if b"Xyzzy" in data] == []
+    assert all(first.notebook.encode() in withheld[name] for name in ("lessons/CONCEPTS.md", "docs/teaching.md"))
 
 
 @pytest.mark.parametrize("exam", ["", 'open = "2999-01-01"', 'opens = "next week"'])

@@ -182,7 +182,7 @@ def write(
     shelf = selection.shelf_of(ROOT)
     choice = choice or inclusion.choose((), folder, previous, shelf)
     if choice.inherited:
-        choice.adopt(needed=selection.Selection(ROOT, withheld).files)
+        choice.adopt(needed=selection.Selection(ROOT, withheld, earlier=previous).files)
     files = given_out(withheld, plan, kept=previous, included=choice.names)
     files |= choice.record(shelf, files, folder)
     _require_no_lost_lesson(folder, previous, files)

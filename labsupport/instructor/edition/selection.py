@@ -17,7 +17,7 @@ from pathlib import Path
 from labsupport import locations
 from labsupport.checks.exercise import Lesson
 from labsupport.documents import conventions, conversion, pages, shipped
-from labsupport.documents.edition_files import OWN_CHECKS, TOP_FILES
+from labsupport.documents.edition_files import GENERATED_PAGES, OWN_CHECKS, TOP_FILES
 from labsupport.errors import LearnerError
 from labsupport.instructor.edition import references
 from labsupport.instructor.edition.references import LESSONS_PACKAGE, Text
@@ -39,11 +39,12 @@ class Selection:
     """The files that learners get from the folder `course`, and from the folder of ``--extra``.
 
     Args:
-        withheld: The notebooks of the lessons that are not released.
+        withheld: The notebooks of the lessons that are not released. The files that those of the instructor use stay
+            out too, unless a released notebook needs them.
         included: The files that the instructor has named for this output alone.
         is_draft: Whether the files are only searched for references, and not handed out. The course's own notebooks
             then lack their marks for resuming, which take seconds to work out.
-        unopened: The withheld lessons whose assignments open later. Their files wait too, even if they are named.
+        unopened: The withheld lessons whose assignments open later. Their files wait even if they are `included`.
         earlier: The files that learners already have.
 
     Attributes:
@@ -51,7 +52,8 @@ class Selection:
         named: The `included` files, and those on the list for every output.
 
     Raises:
-        LearnerError: One of the files cannot be read, or the list names one that cannot go out.
+        LearnerError: One of the files cannot be read, the list names one that cannot go out, or a page links
+            to one that must stay out.
     """
 
     def __init__(
@@ -78,12 +80,13 @@ class Selection:
         for name in withheld:
             self.files.pop(name, None)
         self._rehearsed = outputs_of_rehearsal(self.shelf) if self.shelf.paths.keys() - self.files.keys() else set()
-        extra = [one for one in catalogue.lessons() if _is_extra(one) and file_of(one) in withheld]
-        early = self._unneeded(self._read_in(extra)) - set(included)
-        early |= self._unneeded(self._read_in(unopened) | self._linked_in(unopened)) - set(earlier)
+        drafted = [one for one in catalogue.lessons() if one not in self._lessons]
+        self._remove_rows_about(drafted)
+        users, early = self._reserved(drafted, unopened, set(included), set(earlier))
         self.files |= {name: self.shelf.read(name) for name in sorted(self.named - early)}
         self._added = self.shelf.paths.keys() - self.files.keys()
         self.files |= self._reached(self.files, self._added, self.shelf.read)
+        self._require_unreached(users)
 
     def final(self, files: Mapping[str, bytes] | None = None) -> dict[str, bytes]:
         """Return the `files` to hand out, given a version of them from which pages or passages may have been cut.
@@ -103,38 +106,87 @@ class Selection:
         """Return the notebooks with questions. `release` has already chosen the files that their code gets."""
         return {file_of(one) for one in self._lessons if record_of(one).questions}
 
-    def _read_in(self, lessons: Collection[Lesson]) -> set[str]:
-        """Return the named files that the code of some withheld lessons reads."""
-        named = self.named - self.files.keys()
-        used = set()
-        for lesson in lessons if named else ():
-            solved = catalogue.solved_notebook(lesson)
-            if questions := record_of(lesson).questions:
-                used |= named & {f"lessons/{name}" for name in questions[0].files}
-            elif solved.is_file():
-                used |= named & self._read_by([Text.of_solved(file_of(lesson), solved.read_bytes())])
+    def _remove_rows_about(self, lessons: Collection[Lesson]) -> None:
+        """Take the titles and the key terms of some lessons out of the tables that ``release`` generates."""
+        for lesson in lessons:
+            row = re.compile(rf"(?m)^\|.*[(/]{re.escape(lesson.notebook)}\.ipynb[)#].*\n".encode())
+            for name in self.files.keys() & GENERATED_PAGES:
+                self.files[name] = row.sub(b"", self.files[name])
+
+    def _reserved(
+        self, drafted: Collection[Lesson], unopened: Collection[Lesson], included: set[str], earlier: set[str]
+    ) -> tuple[dict[str, Lesson], set[str]]:
+        """Return the files that must not go out, each with a lesson that uses it, and those whose naming has no effect.
+
+        The `drafted` lessons are the instructor's withheld ones.
+        """
+        candidates = self.shelf.paths.keys() - self.files.keys()
+        for lesson in self._lessons:
+            if record_of(lesson).questions:  # `release` has also chosen the files to which its pages link.
+                candidates |= (self.shelf.paths.keys() & _handed(lesson)) - self._read_in(lesson)
+        if not candidates or not (drafted or unopened):
+            return {}, set()
+        candidates -= self._needed(candidates)
+        users: dict[str, Lesson] = {}
+        data = set()
+        for lesson in (*drafted, *(one for one in unopened if one not in drafted)):
+            # Only an assignment's `opens` outweighs --include.
+            eligible = candidates if lesson in unopened else candidates - included
+            read = self._read_in(lesson) & eligible
+            linked = self._linked_in(lesson, eligible - earlier)
+            users |= dict.fromkeys((read - earlier) | linked, lesson)
+            if _is_extra(lesson):  # An exam's data may have replaced a listed file that learners already have.
+                data |= read - included
+        return users, users.keys() | data
+
+    def _needed(self, candidates: set[str]) -> set[str]:
+        """Return those of `candidates` that the released notebooks link to themselves, or that their code uses.
+
+        A page's links do not count, because a syllabus may well link to the sheet of every assignment.
+        """
+
+        def code_of(name: str) -> bytes:
+            return self.shelf.read(name) if name.endswith(references.PROGRAMS) else b""
+
+        sources = {name: data for name, data in self.files.items() if name.endswith((".ipynb", *references.PROGRAMS))}
+        texts = _texts(sources, candidates)
+        needed = set(self._reached(sources, candidates, code_of))
+        # The instructor may also have named a starter, or the files that fit a pattern.
+        needed.update(*(text.links() for text in texts))
+        return needed | self._read_by(text for text in texts if text.name not in self._with_questions)
+
+    def _read_in(self, lesson: Lesson) -> set[str]:
+        """Return the files that the code of a lesson reads."""
+        if questions := record_of(lesson).questions:
+            return {f"lessons/{name}" for name in questions[0].files}
+        solved = catalogue.solved_notebook(lesson)
+        return self._read_by([Text.of_solved(file_of(lesson), solved.read_bytes())]) if solved.is_file() else set()
+
+    def _linked_in(self, lesson: Lesson, candidates: set[str]) -> set[str]:
+        """Return those of `candidates` that would go out with a withheld lesson, or that only its tests get."""
+        used = candidates & {f"lessons/{name}" for name in record_of(lesson).starters}
+        used |= {name for name in candidates if name.startswith(f"{checks_of(lesson)}/")}
+        hidden = {key for one in record_of(lesson).questions for key in one.hidden_files}
+        used |= {name for name in candidates if beside.key(name.removeprefix("lessons/")) in hidden}
+        if (solved := catalogue.solved_notebook(lesson)).is_file():
+            used.update(self._reached({file_of(lesson): _draft_of(solved)}, candidates, self.shelf.read))
         return used
 
-    def _linked_in(self, lessons: Collection[Lesson]) -> set[str]:
-        """Return the named files that would go out with some withheld lessons anyway, or that only their tests get."""
-        named = self.named - self.files.keys()
-        used = set()
-        for lesson in lessons if named else ():
-            own = {file_of(lesson): conversion.generate(catalogue.solved_notebook(lesson)).encode()}
-            used |= named & self._reached(own, self.shelf.paths.keys(), self.shelf.read).keys()
-            used |= named.intersection(_handed(lesson))
-            used |= {name for name in named if name.startswith(f"{checks_of(lesson)}/")}
-            hidden = {key for one in record_of(lesson).questions for key in one.hidden_files}
-            used |= {name for name in named if beside.key(name.removeprefix("lessons/")) in hidden}
-        return used
-
-    def _unneeded(self, used: set[str]) -> set[str]:
-        """Return those of the files of withheld lessons that nothing else needs."""
-        if not used:
-            return used
-        texts = _texts(self.files, used)
-        linked = set().union(*(text.links() for text in texts))
-        return used - linked - self._read_by(text for text in texts if text.name not in self._with_questions)
+    def _require_unreached(self, users: Mapping[str, Lesson]) -> None:
+        """Raise `LearnerError` if a file that goes out has brought one of those that withheld lessons use."""
+        leaked = users.keys() & self.files.keys()
+        if not leaked:
+            return
+        others = {name: data for name, data in self.files.items() if name not in leaked}
+        for text in _texts(others, leaked):
+            if names := text.links() & leaked | text.uses(leaked):
+                name = min(names)
+                raise LearnerError(
+                    f"{text.name} refers to {name}, which the withheld notebook {file_of(users[name])} uses, so "
+                    "nothing was handed out.",
+                    do=f"remove that reference until the notebook goes out; if learners may have {name} now, link to "
+                    "it from a notebook that they get",
+                )
 
     def _read_by(self, texts: Iterable[Text]) -> set[str]:
         """Return the added files that some code reads, directly or through modules. A pattern finds only named ones."""
@@ -293,13 +345,18 @@ def _course_files(course: Path, drafts: Collection[str]) -> dict[str, bytes]:
     files = {}
     for name in (*TOP_FILES, *sorted(shipped.listed())):
         if name in solved and name in drafts:
-            with conversion.errors_naming(solved[name]):
-                files[name] = json.dumps(conversion.converted(catalogue.solved_text(solved[name]))).encode()
+            files[name] = _draft_of(solved[name])
         elif name in solved:  # The notebook in lessons/ may have somebody's answers.
             files[name] = conversion.generate(solved[name]).encode()
         elif (course / name).is_file() and not (solved and name.endswith(".ipynb")):
             files[name] = pages.public(name, (course / name).read_bytes())
     return files
+
+
+def _draft_of(solved: Path) -> bytes:
+    """Return the learners' version of a notebook, good enough to be searched for references."""
+    with conversion.errors_naming(solved):
+        return json.dumps(conversion.converted(catalogue.solved_text(solved))).encode()
 
 
 def is_added(lesson: Lesson) -> bool:
