@@ -25,7 +25,7 @@ PAGE_NAME = re.compile(r"\bdocs/[\w/-]+\.(?:md|html|toml)(?:#[\w-]+)?")
 # The website generates the first of these pages, and `update` finds the second in an older clone.
 PAGES_ELSEWHERE = {
     ("labsupport/instructor/site/book/templates/landing.md.jinja", "docs/teaching/outlines.md"),
-    ("labsupport/workspace/three_way.py", "docs/planning.md"),
+    ("labsupport/documents/edition_files.py", "docs/planning.md"),
 }
 
 
