@@ -140,7 +140,11 @@ LESSON = Lesson(
                 ),
                 "Retry": StagePlan(
                     "idea",
-                    ["the network is fast and reliable", "messages are lost"],
+                    [
+                        "the network is fast and reliable",
+                        "messages are lost",
+                        "the network is down for 20 seconds, and then fast",
+                    ],
                     requirements=[2],
                     passage="Retries and safety",
                     question=(

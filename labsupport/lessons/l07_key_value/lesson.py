@@ -79,7 +79,6 @@ LESSON = Lesson(
                         "another process builds the same ring",
                         "the nodes are listed in a different order",
                         "a sixth node is added",
-                        "twelve nodes with similar names are listed in a different order",
                     ],
                     requirements=[1, 2, 4],
                     question='On `small_ring`, the walk for `lime` starts at index 2, the pair `(85, "n2")`. Which '
@@ -90,7 +89,10 @@ LESSON = Lesson(
                 ),
                 "Balance the load": StagePlan(
                     "idea",
-                    ["the keys are balanced across five nodes"],
+                    [
+                        "the keys are balanced across five nodes",
+                        "twelve nodes with similar names are listed in a different order",
+                    ],
                     requirements=[3],
                     question="In the lesson's first ring, n1 owned 32 keys and n2 only two. What decides the size of "
                     "a node's share on your ring?",

@@ -70,7 +70,7 @@ LESSON = Lesson(
                     passage="The bully algorithm",
                     hint="In `on_coordinator`, follow the sender only if it is higher than `ctx.me`, and cancel "
                     "`announce` then. If it is lower, start an election, unless `self.leader` is None because one is "
-                    "already running.",
+                    "already running. Do not let your timeouts grow.",
                 ),
                 "Limit traffic": StagePlan(
                     "hardening",
@@ -80,7 +80,7 @@ LESSON = Lesson(
                     "with your interval for `announce`? Do the other nodes send anything while n5 is healthy?",
                     passage="The bully algorithm",
                     hint="Let only the leader send heartbeats, ten times per second, which makes 40 messages. Do not "
-                    "answer them, and do not let your timeouts grow.",
+                    "answer them.",
                 ),
             },
             requirements=(
@@ -325,7 +325,10 @@ LESSON = Lesson(
                 ),
                 "Recognize your znode": StagePlan(
                     "idea",
-                    ["the response to create is lost"],
+                    [
+                        "the response to create is lost",
+                        "a candidate joins again after the response to a read is lost",
+                    ],
                     requirements=[4],
                     question="ZooKeeper creates `n-0000000004` for you, but the response is lost. What does "
                     "`own_znode` hold on the next pass, and which branch runs? Which part of a znode's name can you "

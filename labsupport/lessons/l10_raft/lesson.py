@@ -128,6 +128,7 @@ LESSON = Lesson(
                     [
                         "the example: n1 receives three vote requests",
                         "two candidates request a vote in the same term",
+                        "a candidate repeats its RequestVote",
                         "a node that has voted receives a RequestVote for the next term",
                         "a second candidate requests a vote after the winner's first heartbeat",
                     ],
@@ -729,6 +730,7 @@ LESSON = Lesson(
                     "idea",
                     [
                         "a deposed leader receives two reads before it learns of the new term",
+                        "a leader is deposed right after it receives a write",
                         "a new leader overwrites the entry of a pending write",
                         "a new leader overwrites the entry of a pending read or compare-and-set",
                         "clients send requests during crashes, partitions and message loss",

@@ -158,7 +158,6 @@ LESSON = Lesson(
                         "a value is chosen, and the next proposer is a node that has not seen it",
                         "a proposer can reach only two of five acceptors",
                         "a proposer's ballot is far below the promised ballot",
-                        "the chosen value is an empty string",
                     ],
                     requirements=[6],
                     question="n1 broadcasts `Prepare` during a partition, and no other node receives it. After the "
@@ -216,6 +215,7 @@ LESSON = Lesson(
                         "a proposer restarts and receives duplicates of old promises",
                         "a proposer restarts in the middle of phase 2",
                         "random crashes, partitions and message faults",
+                        "the chosen value is an empty string",
                         "the promises report two values from the same round",
                         "an acceptor accepts the same value again under a higher ballot",
                         "random faults, after which only a majority recovers",

@@ -318,7 +318,7 @@ LESSON = Lesson(
                     [
                         "a client reads old versions while a write waits",
                         "a read arrives during a commit wait",
-                        "a write arrives after a read from a client with a fast clock",
+                        "a write follows a read whose timestamp is still in the future",
                         "many reads wait at once",
                     ],
                     requirements=[4, 5],
@@ -335,6 +335,7 @@ LESSON = Lesson(
                         "several writes to one key arrive together, and the clock steps backward",
                         "a write is retried during and after its wait",
                         "a shard restarts during a commit wait",
+                        "a write arrives after a read from a client with a fast clock",
                         "a shard crashes at each of its saves",
                         "a shard crashes as soon as a client has learned of a write",
                         "writes keep arriving after a read, a backward clock step and a restart",
@@ -349,7 +350,7 @@ LESSON = Lesson(
                     passage="Commit-wait",
                     hint="For a new write, choose `latest` or one more than the key's highest timestamp, whichever is "
                     "greater, and remember it under the `write_id`. Save it with the version before you wait, and "
-                    "load both at startup.",
+                    "load both at startup. If you remember the timestamps of reads, save those too.",
                 ),
             },
             requirements=(

@@ -284,6 +284,7 @@ LESSON = Lesson(
                     [
                         "chains of one to four servers, without faults",
                         "the tail answers a get on its own",
+                        "an update is delayed on its way to the tail",
                         "a client retries, and old commands arrive again",
                     ],
                     requirements=[1, 2, 3, 5, 8],
@@ -297,7 +298,6 @@ LESSON = Lesson(
                 "Repair": StagePlan(
                     "idea",
                     [
-                        "an update is delayed on its way to the tail",
                         "the head or the tail crashes",
                         "updates overtake each other, and then the tail crashes",
                         "the middle server crashes with an update that it has not passed on",

@@ -72,6 +72,9 @@ class Pinging(Trial):
     @situation("messages are lost", requirement=2)
     def lost_messages(self) -> None:
         self.simulate(loss=0.3)
+
+    @situation("the network is down for 20 seconds, and then fast", requirement=2)
+    def outage_of_fast_network(self) -> None:
         self.simulate(Partition([["pinger"]], 0.0, 20.0))  # On this fast link, an outage causes no duplicates.
 
     def simulate(self, *plan: Partition, **network: Any) -> None:

@@ -77,7 +77,9 @@ class ElectionQueueCheck(Stage):
         self.admin.delete(QUEUE_PATH, recursive=True)
         self.admin.ensure_path(QUEUE_PATH)
         self.candidates: dict[str, Child] = {}
-        self.has_own_read_to_resign = False  # Whether the answer sends a kind of read only while it resigns.
+        self.model: tuple[str, bytes] | tuple[()] = ()  # The path and the data of the znodes that the check creates.
+        self.has_own_read_as_leader = False  # Whether the answer sends a kind of read only once it leads.
+        self.rejoins_after_lost_read = False  # Whether a lost response to a read made the answer own a second znode.
         # A client may have been idle for half of its session when a stall begins.
         self.keep_open(self.excusing_stalls(SESSION_TIMEOUT_S / 2, ping=lambda: self.admin.exists(QUEUE_PATH)))
 
@@ -215,7 +217,7 @@ class ElectionQueueCheck(Stage):
 
     @situation("the response to create is lost", requirement=4)
     def create_response_lost(self) -> None:
-        self.kill(self.candidates.pop("hal"), None, why="another candidate takes his place")
+        self.stop_hal(why="another candidate takes his place")
         self.add_predecessor()
         self.lose_create_response()
         self.remove_predecessor()
@@ -258,32 +260,38 @@ class ElectionQueueCheck(Stage):
 
     @situation("the response to a read is lost", requirement=2)
     def lose_each_kind_of_read(self) -> None:
-        self.lose_first_reads(while_resigning=False)
+        self.lose_first_reads(as_leader=False, allows_second_znode=True)
 
-    def lose_first_reads(self, *, while_resigning: bool) -> None:
-        """Break Hal's connection at the first response to each kind of read, either before he resigns or after."""
+    def lose_first_reads(self, *, as_leader: bool, allows_second_znode: bool = False) -> None:
+        """Break Hal's connection at the first response to each kind of read, either while he waits or once he leads.
+
+        With `allows_second_znode`, a second znode only ends its scenario, because a later stage forbids it.
+        """
 
         def is_fault_point(event: WireEvent) -> bool:
             if (event.who, event.kind) != ("hal", "reply") or event.name in ("create", "delete"):
                 return False
-            hal = self.candidates.get("hal")
-            is_resigning = bool(hal and self.has_resigned(hal))
+            # A leader's read may be part of its resignation. Hal's own report of work() can arrive too late to tell.
+            is_leading = not self.predecessor and event.name != "changed"
             is_first = sum((other.name, other.kind) == (event.name, "reply") for other in self.events) == 1
-            self.has_own_read_to_resign |= is_first and is_resigning
-            return is_first and is_resigning == while_resigning
+            self.has_own_read_as_leader |= is_first and is_leading
+            return is_first and is_leading == as_leader
 
         start = functools.partial(self.start_hal, self.server.hosts)
         for hal, held in self.each_message(start, self.has_led_and_left, is_fault_point, what=HAL_FINISHES):
             held.cut()
-            has_finished = functools.partial(self.has_led_and_left, hal)
+            has_finished = functools.partial(self.has_led_and_left, hal, allows_second_znode=allows_second_znode)
             self.until(has_finished, what=HAL_FINISHES, by=hal, requirement=7 if self.has_resigned(hal) else 2)
+            if self.most_hal_znodes > 1:
+                self.rejoins_after_lost_read = True
+                self.empty_queue()
 
     @situation("connections break during create and delete", requirement=4)
     def disconnected_during_create_and_delete(self) -> None:
         self.empty_queue()
-        if self.has_own_read_to_resign:
-            self.lose_first_reads(while_resigning=True)
-            self.kill(self.candidates.pop("hal"), None, why="other candidates take his place")
+        if self.has_own_read_as_leader:
+            self.lose_first_reads(as_leader=True)
+            self.stop_hal(why="other candidates take his place")
         self.before_each()
         self.join("dot")
         self.join("cid")
@@ -312,13 +320,21 @@ class ElectionQueueCheck(Stage):
         )
         self.must_lead_with_one_znode()
 
+    @situation("a candidate joins again after the response to a read is lost", requirement=4)
+    def rejoins_after_read(self) -> None:
+        """Repeat the lost responses if one of them led to a second znode, which the earlier stage has allowed."""
+        if self.rejoins_after_lost_read:
+            self.empty_queue()
+            self.lose_first_reads(as_leader=False)
+
     # Hal joins after a znode of the check, takes over when the check deletes it, and resigns.
 
     def empty_queue(self) -> None:
         """Stop all candidates and delete their znodes. Keep the first as a model for the check's own."""
-        znode = self.znodes()[0]
-        # An answer may ignore or misread a znode whose name and data differ from those that it creates.
-        self.model = f"{QUEUE_PATH}/{znode[:-10]}", self.admin.get(f"{QUEUE_PATH}/{znode}")[0]
+        if not self.model:
+            znode = self.znodes()[0]
+            # An answer may ignore or misread a znode whose name and data differ from those that it creates.
+            self.model = f"{QUEUE_PATH}/{znode[:-10]}", self.admin.get(f"{QUEUE_PATH}/{znode}")[0]
         for child in self.candidates.values():
             if child.running:
                 self.kill(child, None, why="the next scenario starts with an empty queue")
@@ -342,9 +358,12 @@ class ElectionQueueCheck(Stage):
         has_finished = functools.partial(self.has_led_and_left, hal, requirement=6)
         self.until(has_finished, what="hal to rejoin the queue and take over", by=hal, requirement=6)
 
+    def stop_hal(self, *, why: str) -> None:
+        if hal := self.candidates.pop("hal", None):
+            self.kill(hal, None, why=why)
+
     def start_hal(self, hosts: str) -> Child:
-        if earlier := self.candidates.pop("hal", None):
-            self.kill(earlier, None, why="hal is restarted for the next scenario")
+        self.stop_hal(why="hal is restarted for the next scenario")
         self.before_each()
         self.most_hal_znodes = 0
         self.add_predecessor()
@@ -357,8 +376,9 @@ class ElectionQueueCheck(Stage):
 
     def remove_predecessor(self) -> None:
         self.wire.note(f"check: deletes {self.predecessor}")
-        self.admin.delete(self.predecessor)
-        self.predecessor = ""
+        znode = self.predecessor
+        self.predecessor = ""  # The wiretap's thread reads this as soon as Hal reacts to the deletion.
+        self.admin.delete(znode)
 
     def count_hal_znodes(self, event: WireEvent) -> bool:
         """Count Hal's znodes after each `create`, before he receives its response. This breakpoint never matches."""
@@ -382,17 +402,23 @@ class ElectionQueueCheck(Stage):
     def has_resigned(self, hal: Child) -> bool:
         return len(hal.heard("worked")) >= HAL_CALLS
 
-    def has_led_and_left(self, hal: Child, requirement: int = 2) -> bool:
+    def has_led_and_left(self, hal: Child, requirement: int = 2, *, allows_second_znode: bool = False) -> bool:
         """Test Hal's progress, delete his predecessor once he waits for it, and return whether he has returned.
 
-        `requirement` is the one that he breaks if he returns without having led.
+        `requirement` is the one that he breaks if he returns without having led. With `allows_second_znode`, this
+        also returns True once he has owned two znodes.
         """
+        owned = self.most_hal_znodes
+        if allows_second_znode and owned > 1:
+            return True
+        is_create_lost = any((event.who, event.name) == ("hal", "create") for event in self.wire.dropped)
         self.must(
-            self.most_hal_znodes <= 1,
-            misconception="takes_a_second_place",
-            sentence=f"hal owned {self.most_hal_znodes} znodes at the same time",
+            owned <= 1,
+            misconception="takes_a_second_place" if is_create_lost else "",
+            sentence=f"hal owned {owned} znodes at the same time",
             expected="1 znode",
             at="hal -> ZooKeeper: create",
+            requirement=4,
         )
         self.must(
             not (self.predecessor and hal.heard("worked")),

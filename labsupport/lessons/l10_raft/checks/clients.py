@@ -156,11 +156,6 @@ class ClientCheck(RaftTrial):
             about=self.sent("read_ok", "ann"),
         )
         self.expect_no_entries_as_follower()
-        # An answer may wait before it appends, for any time up to the limit for a reply. It may drop or forward this.
-        heartbeats = [(2.0 + AT_ONCE_S + 0.2 * index, "n3", AppendEntries(90, 0, 0, [], 0)) for index in range(6)]
-        script = [(2.0, "ann", WriteKey("x", 1)), *heartbeats]
-        self.run_script(script, peers=supporters(*FOLLOWERS), client_link=self.link)
-        self.expect_no_entries_as_follower()
 
     def expect_no_entries_as_follower(self) -> None:
         """Reject the answer if n1 has acted as the leader of n3's term 90."""
@@ -265,3 +260,11 @@ class ClientCheck(RaftTrial):
             sentence="the leader n1 received Ann's write, but it appended no entry to its log",
             about=Last("deliver", "n1", "write"),
         )
+
+    @situation("a leader is deposed right after it receives a write", requirement=4)
+    def deposed_after_write(self) -> None:
+        # An answer may wait before it appends, for any time up to the limit for a reply. It may drop or forward this.
+        heartbeats = [(2.0 + AT_ONCE_S + 0.2 * index, "n3", AppendEntries(90, 0, 0, [], 0)) for index in range(6)]
+        script = [(2.0, "ann", WriteKey("x", 1)), *heartbeats]
+        self.run_script(script, peers=supporters(*FOLLOWERS), client_link=self.link)
+        self.expect_no_entries_as_follower()

@@ -251,16 +251,7 @@ class CommitWaitCheck(MonitoredTrial):
     @situation("a write arrives after a read from a client with a fast clock", requirement=4)
     def write_after_read(self) -> None:
         for error, restarts in ((SLOW, False), (FAST, False), (SLOW, True)):
-            self.start(40, 100)
-            self.set_clock("n1", error)
-            self.read("n1", ahead_ms=199)
-            self.wait(0.17)
-            self.set_clock("n1", SLOW)
-            if restarts:
-                self.world.reboot("n1", 0.001)
-            self.wait(0.002)
-            self.write("n1")
-            self.finish()
+            self.write_after_future_read(error, restarts=restarts)
 
     @situation("several writes to one key arrive together, and the clock steps backward", requirement=3)
     def burst(self) -> None:
@@ -406,6 +397,24 @@ class CommitWaitCheck(MonitoredTrial):
                 self.wait(random.choice((0.0, random.uniform(0.0, gap_s))))
         self.finish()
         self.retry_acknowledged()
+
+    @situation("a write follows a read whose timestamp is still in the future", requirement=4)
+    def write_after_read_without_restart(self) -> None:
+        for error in (SLOW, FAST):
+            self.write_after_future_read(error, restarts=False)
+
+    def write_after_future_read(self, error: float, *, restarts: bool) -> None:
+        """Send a read with a future timestamp, and then a write while the shard's `latest` is still below it."""
+        self.start(40, 100)
+        self.set_clock("n1", error)
+        self.read("n1", ahead_ms=199)
+        self.wait(0.17)
+        self.set_clock("n1", SLOW)
+        if restarts:
+            self.world.reboot("n1", 0.001)
+        self.wait(0.002)
+        self.write("n1")
+        self.finish()
 
     def perform(self, action: str, shard: str, key: str, value: str | None) -> None:
         """Perform one action of the search."""

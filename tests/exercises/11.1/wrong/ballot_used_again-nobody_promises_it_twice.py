@@ -56,7 +56,7 @@ class Paxos(Member):
 
     def on_propose(self, message, sender, ctx):
         self.waiting.append(message)
-        if self.chosen is not None:
+        if self.chosen:
             self.answer(self.chosen, ctx)
         else:
             self.value = message.value
@@ -83,8 +83,8 @@ class Paxos(Member):
         if message.ballot == self.ballot:
             self.promises[sender] = message.accepted
             if len(self.promises) == len(ctx.peers) // 2 + 1:
-                ballot, value = max(self.promises.values())
-                self.everybody(Accept(self.ballot, value if ballot[0] else self.value), ctx)
+                _, value = max(self.promises.values())
+                self.everybody(Accept(self.ballot, value or self.value), ctx)
 
     def on_accept(self, message, sender, ctx):
         if message.ballot >= self.promised:
