@@ -384,7 +384,7 @@ LESSON = Lesson(
                     hint=(
                         "Write `stream_responses` like `return_response`, but pass the responses on with `yield from "
                         "method(request, context)` inside the `try` block. The code becomes `OK` only after that "
-                        "line."
+                        "line. Authenticate before you read any request."
                     ),
                 ),
                 "Handle unusual calls": StagePlan(
@@ -559,8 +559,8 @@ LESSON = Lesson(
                     ),
                     hint=(
                         "Keep a dictionary that maps `request.client` to its latest number and response. Apply a "
-                        "higher number and replace the entry, repeat the response for an equal one, and abort for a "
-                        "lower one."
+                        "higher number, even after a gap, and replace the entry. Repeat the response for an equal "
+                        "number, and abort for a lower one."
                     ),
                 ),
                 "Survive a race": StagePlan(
@@ -631,8 +631,7 @@ LESSON = Lesson(
                     ),
                     hint=(
                         "Abort with `INVALID_ARGUMENT` at the start of `Deposit` if the amount is not positive. "
-                        "Accept any higher number, even after a gap, and let a client's new response replace its "
-                        "previous one."
+                        "Let a client's new response replace its previous one."
                     ),
                 ),
             },

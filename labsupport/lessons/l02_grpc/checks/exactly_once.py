@@ -38,6 +38,7 @@ DEPOSITS_BETWEEN_DUPLICATES = 300
 RETRYABLE = (StatusCode.UNAVAILABLE, StatusCode.DEADLINE_EXCEEDED)
 WARM_UP_SIZE = 500  # These deposits cause a bank's one-time allocations.
 BATCH_SIZE = 3_000  # The memory test measures this many deposits.
+MAX_MEASUREMENTS = 5  # A table with a limit grows until it is full, so growth counts only if it lasts this long.
 BATCH_LIMIT_S = 1.0  # A batch ends after this time, in case the bank is slow.
 # A bank that makes fewer deposits than this in a batch waits on purpose, so more batches would take too long.
 MIN_BATCH_SIZE = 200
@@ -475,16 +476,18 @@ class BankStage(GrpcStage):
     @situation("a long-running client that makes thousands of deposits", requirement=5)
     def long_running_client(self) -> None:
         old = self.request()
-        bytes_per_deposit = 0.0
-        last_number = 1
         first = self.deposit(old)
+        self.ask_unseen("kept_bytes")
+        last_number = 1 + self.deposit_many(WARM_UP_SIZE, old.client, first_number=2)
         after = self.ask_unseen("kept_bytes")
-        for size in (WARM_UP_SIZE, BATCH_SIZE):  # Only the last round counts.
+        for _ in range(MAX_MEASUREMENTS):
             before = after
-            deposits = self.deposit_many(size, old.client, last_number + 1)
+            deposits = self.deposit_many(BATCH_SIZE, old.client, last_number + 1)
             last_number += deposits
             after = self.ask_unseen("kept_bytes")
             bytes_per_deposit = (after - before - MEMORY_NOISE_BYTES) / deposits
+            if bytes_per_deposit < MAX_BYTES_PER_DEPOSIT:
+                break
         self.ask_unseen("stop_counting")
         self.reached("the bank makes enough deposits to show its memory use", deposits >= MIN_MEASURED_DEPOSITS)
         self.send_late_duplicate(old, first, after=last_number)
