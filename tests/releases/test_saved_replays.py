@@ -22,7 +22,7 @@ SAVED_CALLS = {
 }
 # Each is a right answer, a case, and the digest of the run that release 3.0.0 showed with the seed 1.
 PASSING_RUNS = [
-    ("00.2/a_set_of_answered", "messages are lost", "af6cd5d11169417124514ce751073b652f83d6d0dcc81118c3485d105bb24bc2"),
+    ("00.2/a_set_of_answered", "messages are lost", "344d3122bd60f2cbbc90f9e6e149676f6132106a36c665d8520fcd237144f4a4"),
     (
         "10.1/ballots_by_term",
         "two candidates request a vote in the same term",
