@@ -361,9 +361,9 @@ LESSON = Lesson(
                     "including retries, and never delete the row."
                 ),
                 "takes_itself_for_another": (
-                    "Your function returned False although the seat belongs to this person. An attempt that times "
-                    "out may have succeeded, so neither giving up after timeouts nor a result of “not applied” shows "
-                    "that someone else has the seat. Retry until you get a response, and then compare the owner in "
+                    "Your function returned False although the seat belongs to this person. An earlier call, or an "
+                    "attempt that timed out, may have booked it. So neither a result of “not applied” nor giving up "
+                    "after timeouts shows that someone else has the seat. Get a response, and compare the owner in "
                     "the returned row with `person`."
                 ),
                 "asks_then_writes": (

@@ -342,11 +342,13 @@ class BookingCheck(Stage):
             got=booking.exception(),
             requirement=4 if faults.has_last_failed else "",
         )
+        denies_own_seat = self.earlier_owner == person and not faults.errors and booking.result().value is False
         self.must_agree(
             person,
             booking.result(),
             self.earlier_owner,
             after="some of its statements failed" if faults.errors else "several people requested several seats",
+            misconception="takes_itself_for_another" if denies_own_seat else "",
             has_given_up=faults.has_last_failed,
         )
 
