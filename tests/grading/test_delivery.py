@@ -11,7 +11,7 @@ from labsupport.errors import LearnerError
 from labsupport.instructor.grading.reports import exports, pages
 from tests.grading import model_lms
 from tests.grading.downloads import PARTLY, RIGHT
-from tests.grading.review.serving import Review
+from tests.grading.review.serving import Review, fields
 from tests.grading.test_round_trip import BONUS, DAN, EVERYBODY, canvas, other_section, recipients
 
 pytestmark = pytest.mark.usefixtures("small_course")
@@ -195,8 +195,12 @@ def test_an_old_gradebook_gives_way_to_the_later_one(week, lms, grade, out):
     lms.edit("cyd", "EX")
     Review(out).export(lms.download())
     done = grade(listed=old)
-    assert (done.canvas(), done.status) == ({"2": "3.00"}, 0) and "nothing was exported" in done.printed
+    assert (done.canvas(), done.status) == ({"2": "3.00"}, 1) and "nothing was exported" in grade(listed=old).printed
     assert not done.results.differences and done.column()["cyd"] == "EX"
+    review = Review(out)
+    with pytest.raises(LearnerError, match="an old one"):
+        review.post("export", fields(review.compare(old)) | {"is-fresh": ""})
+    assert "is-fresh" not in review.compare(lms.download())
     assert grade(None, "--repeat", listed=old).canvas() == {"1": "3.00", "2": "3.00", "3": "0.00"}
 
 
@@ -221,3 +225,12 @@ def test_a_zero_from_an_earlier_release_stays_while_a_groups_members_are_unknown
     del ledger["rows"]["bob"]["00"]["unasked"]  # The earlier formats lack this field.
     path.write_text(json.dumps(ledger))
     assert grade().points == grade().points == {"ann": 5, "bob": 0}
+
+
+def test_a_deletion_claims_no_import_because_of_canvass_own_zero(week, lms, grade):
+    grade(week, listed=lms.download())
+    lms.edit("cyd", 0)
+    assert grade(lines="ann,00,-1\nbob,00,-1", listed=lms.download()).results.deletions == (
+        exports.OUT_OF_DATE.format(file="canvas_00.csv"),
+        exports.MUST_WAIT.format(file="feedback_00.zip"),
+    )

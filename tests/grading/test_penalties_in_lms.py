@@ -165,7 +165,7 @@ def test_a_repeated_command_replaces_a_value_only_once(is_blanket, grade, out):
     assert grade({lms.submit("bob"): RIGHT}, *flags, policy=policy, listed=old).canvas() == {"1": "5.00"}
     lms.upload(out)
     done = grade(None, *flags, listed=old)
-    assert not done.canvas() and "--accept needs --repeat" in done.printed
+    assert not done.canvas() and "it needs --repeat" in done.printed
     assert grade(None, *flags, "--repeat", listed=old).canvas() == {"1": "5.00"}
 
 

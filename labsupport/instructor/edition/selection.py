@@ -289,7 +289,7 @@ def report(
     waiting = {name for one in catalogue.lessons() if file_of(one) not in files for name in _handed(one)}
     early = listed(shelf) - files.keys()
     for names in by_folder(early):
-        yield f"kept back {names} until you hand out the notebook that uses them"
+        yield f"kept back {names} until you hand out the notebook that uses them, or link to them from a released one"
     for names in by_folder(set(included) - files.keys() - early):
         yield f"kept back {names} for an assignment that has not opened; repeat --include once it has"
     left = shelf.paths.keys() - files.keys() - waiting - early - set(included)

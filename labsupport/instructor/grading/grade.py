@@ -409,6 +409,7 @@ def _show_export(found: Results, out: Path) -> None:
     review = review_advice.command_for(out)
     if differences.possible_penalties(found):
         print(f"To leave Canvas's late penalties as they are, press one button under Export in: {review}")
+        print("To replace such a value, name its mark as --accept LEARNER:ASSIGNMENT.")
     if any(row.is_unchosen for row in found.differences):
         print(
             f"To lower or replace a mark in {found.system}, add --accept LEARNER, or choose under Export in: {review}"

@@ -16,10 +16,11 @@ from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
 from labsupport.instructor.grading.results import Export, Learner, Paper, Results
 
-HAS_ARRIVED = "{file} was deleted, because it has been imported."
+HAS_ARRIVED = "{file} was deleted, because the gradebook shows its marks."
 OUT_OF_DATE = "{file} was deleted, because it is out of date."
 WAS_SENT = "{file} was deleted, because Canvas has the marks of its pages. {recovery}"
 MUST_WAIT = "{file} was deleted, because its pages wait for their marks, or for another gradebook."
+SENT_OR_WAITS = "{file} was deleted, because Canvas has the marks of some pages, and the others must wait. {recovery}"
 LACKS_SENT = " It leaves out the pages of earlier exports whose marks Canvas has. {recovery}"
 RECOVERY = "To pack every page again, run grade with --repeat and a newly downloaded gradebook in --class."
 
@@ -41,8 +42,10 @@ def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequ
         elif table.was_imported:
             reasons[table.file] = HAS_ARRIVED
     left_out = results.withheld_pages | results.sent_pages
-    with_sent = {assignment for _, assignment in results.sent_pages}
-    with_withheld = {assignment for _, assignment in results.withheld_pages}
+    # A learner without a submission has no page to send.
+    pages = {(learner.name, paper.lesson.name) for learner, paper in results.all_papers if paper.files}
+    with_sent = {assignment for _, assignment in results.sent_pages & pages}
+    with_withheld = {assignment for _, assignment in results.withheld_pages & pages - results.sent_pages}
     with_news = {row.assignment for row in results.differences if row.is_written or row.has_new_page}
     for lesson in results.lessons:
         own = _by_recipient(results, lesson, left_out)
@@ -52,8 +55,10 @@ def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequ
             advice = _feedback_advice(results, own, lesson)
             advice += LACKS_SENT.format(recovery=RECOVERY) if lesson.name in with_sent else ""
             listed.append(Export(path.name, advice, lesson.name in with_news))
-        elif lesson.name in with_sent | with_withheld:
-            reasons[_archive_name(lesson.name)] = WAS_SENT if lesson.name in with_sent else MUST_WAIT
+        elif lesson.name in with_sent:
+            reasons[_archive_name(lesson.name)] = SENT_OR_WAITS if lesson.name in with_withheld else WAS_SENT
+        elif lesson.name in with_withheld:
+            reasons[_archive_name(lesson.name)] = MUST_WAIT
     earlier = {file for name in names for file in names_for(name)}
     unneeded = {canvas.TOTALS, *earlier} - {export.name for export in listed}
     deletions = []

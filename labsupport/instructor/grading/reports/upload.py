@@ -54,15 +54,19 @@ class Import:
     def was_imported(self) -> bool:
         """Whether the given gradebook has the marks of the earlier file, apart from what the instructor leaves."""
         compared = [row for row in self.stored_rows if self.is_given and row.is_listed]
-        return bool(compared) and all(row.is_delivered for row in compared)
+        return bool(compared) and self._is_current and all(row.is_delivered for row in compared)
+
+    @property
+    def _is_current(self) -> bool:
+        """Whether there is an earlier file, and each of its rows would be written in the same way now."""
+        return bool(self.stored_rows) and sorted(self.render(self.stored_rows)) == sorted(map(list, self.stored))
 
     @property
     def keeps_file(self) -> bool:
         """Whether the earlier file stays, because each of its rows is still right and the LMS may lack one of them."""
-        rows = self.stored_rows
-        if self.written or not rows or sorted(self.render(rows)) != sorted(map(list, self.stored)):
+        if self.written or not self._is_current:
             return False
-        compared = {row.status for row in rows if self.is_given and row.is_listed}
+        compared = {row.status for row in self.stored_rows if self.is_given and row.is_listed}
         return compared in (set(), {Status.WRITTEN_BEFORE}, {Status.WRITTEN_BEFORE, Status.SAME})
 
 

@@ -58,6 +58,8 @@ def write_files(desk: Desk, form: Form) -> Saved:
         desk.use_gradebook(None)
     if form["gradebook"] and (not desk.given or form["stamp"] != stamp(desk.compared())):
         raise Stale
+    if form["gradebook"] and desk.term.lists.later_gradebook and not form["is-fresh"]:
+        raise LearnerError("This gradebook seems to be an old one.", do="download it again, or confirm that it is new")
     edits = Edits(desk)
     chosen = {}
     for row in desk.compared().differences if desk.given else ():

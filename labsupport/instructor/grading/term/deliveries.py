@@ -34,7 +34,7 @@ LEAVE = "leave"
 FIRST_MARK = "first mark"
 EDITED = "typed or computed there since the last export"
 PENALTY = "submitted late, so this may be Canvas's penalty"
-REPLACED_BEFORE = "an earlier file had this mark, so --accept needs --repeat"
+REPLACED_BEFORE = "an earlier file had this mark, so it needs --repeat and --accept LEARNER:ASSIGNMENT"
 LATE_ATTEMPT = "Canvas deducts for the late attempt, also from the points that were earned on time"
 
 

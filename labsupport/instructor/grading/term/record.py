@@ -133,9 +133,8 @@ class Term:
         kept = previous if is_same_list else ""
         self.lists = ClassLists(out, class_list, kept, [*history, previous], self.ledger.recent_lists)
         later = self.lists.later_gradebook if options.roster and not options.repeat else None
-        self._is_export = bool(options.roster) and not later
+        self._is_old_gradebook = bool(later)
         if later:  # A repeated command would otherwise undo the marks and excuses that were entered in Canvas since.
-            self._warnings.append(wrong_gradebooks.OLD)
             self.lists = ClassLists(out, later, kept, [*history, previous], self.ledger.recent_lists)
         # A browser's upload has no path but that of its copy.
         if later or (options.roster and options.chosen is not None):
@@ -709,7 +708,10 @@ class Term:
         comments = earlier_comments.known(ledger, filed, verdicts, sheets)
         # The Export page repeats the marks that a gradebook lacks, but never the feedback that was sent.
         packs_all = options.repeat and options.chosen is None
-        consent = Consent(self._accepted, options.chosen or {}, options.repeat, packs_all) if self._is_export else None
+        consent = Consent(self._accepted, options.chosen or {}, options.repeat, packs_all) if options.roster else None
+        if self._is_old_gradebook:
+            consent = None
+            found = dataclasses.replace(found, unresolved=(*found.unresolved, wrong_gradebooks.OLD))
         if options.chosen is not None:
             found = dataclasses.replace(found, fallen=exporting.fallen(found, ledger))
         return exporting.planned(found, ledger, self.lists, sheets, comments, consent, self._out)
