@@ -27,8 +27,8 @@ def test_only_a_table_with_the_assignments_column_changes_an_excuse(grade, other
     grade({"ann_1_11_work.ipynb": RIGHT}, listed=gradebook())
     assert grade(listed=gradebook(bob="EX")).column()["bob"] == "EX"
     assert grade(listed=other).column()["bob"] == "EX"
-    # Without the excuse, the gradebook is the same file as the first one.
-    assert grade(listed=gradebook()).column()["bob"] == "0"
+    # Without the excuse, the gradebook is the same file as the first one, so it has to be declared fresh.
+    assert grade(None, "--repeat", listed=gradebook()).column()["bob"] == "0"
     grade(listed=other)
     assert grade().column()["bob"] == "0"
 

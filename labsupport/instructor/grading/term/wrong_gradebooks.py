@@ -14,8 +14,8 @@ from labsupport.instructor.grading.term.submitted import short_hash
 
 DOWNLOAD = "download Canvas's gradebook, or the assignment's grading worksheet from Moodle, and use that file"
 OLD = (
-    "You gave this gradebook before, and a different one since, so nothing was exported, and the later one still counts. "
-    "If you have just downloaded this one, add --repeat."
+    "You gave this gradebook before, and a different one since, so nothing was exported, and the later one still "
+    "counts. If you have just downloaded this one, add --repeat."
 )
 
 
