@@ -90,7 +90,8 @@ def test_the_review_of_a_workshop_goes_on_to_the_mistakes_in_the_tour(own, tmp_p
     save(course / "lessons" / NAME, answered(course / "lessons" / NAME, {"60.1": MAJORITY}))
     (tmp_path / "class").mkdir()
     labsupport("pack", "tour", "60", "--out", tmp_path / "class" / "ada.zip", cwd=course)
-    labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", own, "--jobs", 1)
+    labsupport("grade", tmp_path / "class", "--out", tmp_path / "out", "--extra", own, "--jobs", 1, status=1)
+    (tmp_path / "out" / "changes.csv").write_text("learner,lesson,mark\nada,60.2,0\n")  # The written answer is blank.
     with served(tmp_path / "out") as (url, _):
         assert "exercise=T.1" in re.search(r'href="([^"]*)" data-focus', request(f"{url}exercises")[1])[1]
         term = tmp_path / "out" / "term.toml"

@@ -122,7 +122,8 @@ def assert_agrees_with_ticks(verdict: Verdict, exercise: Exercise) -> None:
     stored = records.loads(Verdict, records.dumps(verdict))
     feedback = pages._card(types.SimpleNamespace(exercise=exercise, verdict=stored, hidden_failure=None))
     for card in (VerdictCard(verdict, ladder=ladder), feedback):
-        assert card.stage_hint == plan.hint
+        # The grader's feedback has no hints for code that did not reach the test cases.
+        assert card.stage_hint == plan.hint if card is not feedback or verdict.situations else not card.stage_hint
         shown = card.text().partition(HAPPENED)[0]
         explanation = re.search(r"comes from stage (\d+), .* that stage (\d+) adds: (.+)", shown)
         if ticked and as_sentence(sentence) in shown:

@@ -18,7 +18,7 @@ class Elections(WithoutElections):
 
     def on_request_vote(self, message, sender, ctx):
         self.observe_term(message.term, ctx)
-        granted = self.voted_for is None and self.current_term == message.term and self.is_up_to_date(message)
+        granted = self.voted_for in (None, sender) and self.current_term == message.term and self.is_up_to_date(message)
         if granted:
             self.voted_for = sender
             self.reset_election_timer(ctx)
