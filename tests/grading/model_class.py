@@ -116,7 +116,7 @@ class Class:
 
     def basis(self, key):
         """Return everything that the explanation of a mark depends on."""
-        return self.work(key), dict(self.decisions[key]), self.is_lenient
+        return self.work(key), dict(self.decisions[key]), self.is_lenient, key in self.excused_there
 
     def has_award(self, key):
         return any(self.decisions[key].get(column) is not None for column in ("points", "mark"))

@@ -356,6 +356,12 @@ class Term:
         self.gradebooks.append(self.site.gradebook(names, assignment))
         return self.gradebooks[-1]
 
+    def _has_changed_back(self, gradebook):
+        """Return whether Canvas is exactly as in an earlier download again, which the instructor must then confirm."""
+        texts = [one.text for one in reversed(self.gradebooks)]
+        earlier = itertools.dropwhile(lambda text: text == gradebook.text, texts)
+        return self.is_canvas and gradebook.text in earlier
+
     def _written(self, seen):
         return {key: mark for name in seen.new_files for key, mark in self.tables[name].items()}
 
@@ -376,13 +382,14 @@ class Term:
         if on_page is None:
             on_page = not files and self.random.random() < (0.8 if self.in_review else 0.15)
         has_flag = may_repeat and not on_page and not files and (bool(wishes) or self.random.random() < 0.5)
+        has_flag |= not on_page and self._has_changed_back(gradebook)
         print("export", "on the page" if on_page else "--repeat" * has_flag, gradebook.values, "import:", imports)
         if on_page:
             seen = self.forms.export(gradebook.text, wishes, leaves_late=self.random.random() < 0.7)
         else:
             accepted = [key for key in self.marks if wishes.get(key) == "replace" and key in gradebook.values]
             flags = [word for key in accepted for word in ("--accept", ":".join(key))]
-            flags += ["--assignment", assignment] if files else ["--repeat"] * has_flag
+            flags += ["--assignment", assignment] * bool(files) + ["--repeat"] * has_flag
             seen = self.command.run(*flags, files=files, listed=gradebook.text)
             seen.choices = dict.fromkeys(accepted, "replace")
         for key in (key for key, choice in seen.choices.items() if choice == "keep"):

@@ -145,8 +145,9 @@ def _titled(columns: Mapping[int, str], titles: Collection[str]) -> list[int]:
     ]
 
 
-def upload(results: Results, roster: Roster, is_given: bool) -> Upload:
-    """Return the files for a gradebook export: one for each assignment, and one for the term totals."""
+def upload(results: Results, gradebooks: Sequence[Roster], is_given: bool) -> Upload:
+    """Return the files for the first of these gradebooks: one for each assignment, and one for the term totals."""
+    roster = gradebooks[0]
     plan = Upload("Canvas")
     for lesson in results.lessons:
         column = column_of(lesson, roster)
@@ -157,7 +158,7 @@ def upload(results: Results, roster: Roster, is_given: bool) -> Upload:
             )
         elif (factor := plan.factor(lesson, column.maximum)) is not None:
             column = column._replace(maximum=lesson.points * factor)
-            rows = _of_lesson(results, lesson, roster, column, factor, plan)
+            rows = _of_lesson(results, lesson, gradebooks, column, factor, plan)
             plan.imports.append(_import(lesson.name, column, plan.without_repeats(rows), is_given))
     # Only Canvas knows the totals after its own late penalties. Without the column, it would offer to create an
     # assignment of 100 points, which counts toward its own total.
@@ -167,19 +168,19 @@ def upload(results: Results, roster: Roster, is_given: bool) -> Upload:
         rows = []
         for learner in results.learners:
             if learner.percent is not None:
-                rows += _rows(learner, roster, TERM, learner.percent, column)
+                rows += _rows(learner, gradebooks, TERM, learner.percent, column)
         plan.imports.append(_import(TERM, column, list({row.key: row for row in rows}.values()), is_given))
     return plan
 
 
 def _of_lesson(
-    results: Results, lesson: Assignment, roster: Roster, column: Column, factor: float, plan: Upload
+    results: Results, lesson: Assignment, gradebooks: Sequence[Roster], column: Column, factor: float, plan: Upload
 ) -> list[Difference]:
     """Return the rows for one assignment, and explain in `plan` what else the instructor must do."""
     final = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final]
     rows = []
     for learner, paper in final:
-        rows += _rows(learner, roster, lesson.name, paper.exported_points, column, factor, paper)
+        rows += _rows(learner, gradebooks, lesson.name, paper.exported_points, column, factor, paper)
     if any(
         file.lms and file.lms.is_anonymous for learner, paper in final if not learner.listed for file in paper.files
     ):
@@ -199,7 +200,7 @@ def _of_lesson(
 
 def _rows(
     learner: Learner,
-    roster: Roster,
+    gradebooks: Sequence[Roster],
     assignment: str,
     points: float,
     column: Column,
@@ -209,11 +210,13 @@ def _rows(
     """Return a learner's row. A group has one for each member, and a learner whom no class list has gets none."""
     rows = []
     for known in learner.listed:
-        listed = roster.counterpart(known)
+        listed = gradebooks[0].counterpart(known)
         entry = listed or known
         if column.is_excused(entry):
             continue
         shown = entry.row.cell(column.position)
+        # An earlier file names another section's learner as that section's gradebook does.
+        entry = next(filter(None, (one.counterpart(known) for one in gradebooks)), known)
         cells = [as_text(entry.name), entry.id, "", "", "", f"{points * factor:.2f}"]
         row = Difference(learner.name, entry.name, assignment, points, factor, "", cells, paper, listed is not None)
         row.shown = "" if shown in NO_MARK else shown

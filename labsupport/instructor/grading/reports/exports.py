@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import collections
 import dataclasses
 import functools
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from labsupport.checks.exercise import Lesson
 from labsupport.instructor.grading.intake.lms_names import System
-from labsupport.instructor.grading.intake.submissions import HandIn
-from labsupport.instructor.grading.reports import canvas, feedback, group_feedback, moodle, tables
+from labsupport.instructor.grading.reports import canvas, feedback, group_feedback, moodle, readers, tables
 from labsupport.instructor.grading.reports.stamps import Stamps
 from labsupport.instructor.grading.reports.upload import Import, some
-from labsupport.instructor.grading.results import Export, Learner, Paper, Results
+from labsupport.instructor.grading.results import Export, Learner, Results
 
 HAS_ARRIVED = "{file} was deleted, because the gradebook shows its marks."
 OUT_OF_DATE = "{file} was deleted, because it is out of date."
@@ -83,8 +81,8 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     if any(file.system is System.CANVAS for file in files):
         advice = f"Upload it ({len(own.learners)} in all) with Re-Upload Submissions, and only once."
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
-    readers = {learner.name for _, members in _readers(results, lesson) for learner, _ in members}
-    if without := [learner.name for learner, _ in papers if learner.name not in readers]:
+    with_file = {learner.name for _, members in readers.of(results, lesson) for learner, _ in members}
+    if without := [learner.name for learner, _ in papers if learner.name not in with_file]:
         advice += f" It has no file for work that came in another way, so send these from learners/: {some(without)}."
     if any(file.is_shared and file.system is System.CANVAS for _, paper in papers for file in paper.files):
         advice += " A group has one file, which reaches all members if Canvas knows the group."
@@ -97,7 +95,7 @@ def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[s
     The LMS shows a group's file to all its members, so it has only the instructor's changes that they share.
     """
     learners = []
-    for answered, members in _readers(results, lesson):
+    for answered, members in readers.of(results, lesson):
         exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
         if exported:
             page = group_feedback.shared(exported, [paper for _, paper in members])
@@ -106,29 +104,3 @@ def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[s
             name = "; ".join(learner.name for learner, _ in members)
             learners.append(Learner(name, "", (page,)))
     return dataclasses.replace(results, learners=tuple(learners))
-
-
-def _readers(results: Results, lesson: Lesson) -> list[tuple[HandIn, list[tuple[Learner, Paper]]]]:
-    """Return each submitted file that gets a reply, with the learners who can read that reply."""
-    papers = results.papers(lesson)
-    # Canvas names a group's file after one member, and only that member's copy of it may have the name for a reply.
-    in_canvas = {file.id: file for _, paper in papers for file in paper.files if file.reply and file.canvas_file_id}
-    answered: dict[str, HandIn] = {}
-    readers: dict[str, dict[str, tuple[Learner, Paper]]] = collections.defaultdict(dict)
-    for learner, paper in papers:
-        if own := next((file for file in paper.files if file.reply), None):
-            file = _latest_attempt(own, paper, in_canvas)
-            answered[file.reply] = file
-            readers[file.reply][learner.name] = learner, paper
-    for learner, paper in papers:
-        for file in paper.files:
-            if file.id in in_canvas and in_canvas[file.id].reply in answered:
-                readers[in_canvas[file.id].reply][learner.name] = learner, paper
-    return [(file, list(readers[reply].values())) for reply, file in answered.items()]
-
-
-def _latest_attempt(own: HandIn, paper: Paper, in_canvas: Mapping[str, HandIn]) -> HandIn:
-    """Return `own`, or a later file that the learner's group has submitted under the same ID in Canvas."""
-    shared = [in_canvas[file.id] for file in paper.files if file.is_shared and file.id in in_canvas]
-    attempts = [file for file in shared if file.lms and own.lms and file.lms.id == own.lms.id]
-    return max([own, *attempts], key=lambda file: file.canvas_file_id)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import itertools
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -78,12 +79,10 @@ class ClassLists:
         return self[self.name]
 
     @property
-    def canvas(self) -> roster.Roster | None:
-        """The latest gradebook from Canvas, unless a worksheet from Moodle has followed it."""
-        for name in self.recent:
-            if self[name].is_canvas or self[name].worksheet:
-                return self[name] if self[name].is_canvas else None
-        return None
+    def canvas(self) -> list[roster.Roster]:
+        """The gradebooks from Canvas since the last worksheet from Moodle, the most recently given first."""
+        since = itertools.takewhile(lambda one: not one.worksheet, (self[name] for name in self.recent))
+        return [one for one in since if one.is_canvas]
 
     @property
     def later_gradebook(self) -> Path | None:

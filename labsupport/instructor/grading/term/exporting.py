@@ -55,8 +55,8 @@ def planned(
     roster = lists.current
     is_given = consent is not None and bool(roster.is_canvas or roster.worksheet)
     plans = [moodle.upload(results, sheets, roster if is_given and roster.worksheet else None, comments)]
-    if gradebook := lists.canvas:  # After a plain class list, the earlier gradebook shows whether its files are right.
-        plans.append(canvas.upload(results, gradebook, is_given))
+    if gradebooks := lists.canvas:  # After a plain class list, the earlier gradebook shows whether its files are right.
+        plans.append(canvas.upload(results, gradebooks, is_given))
     imports = []
     for table in (table for plan in plans for table in plan.imports):
         imports.append(dataclasses.replace(table, stored=tables.read_csv(out / table.file)))
@@ -66,6 +66,8 @@ def planned(
         deliveries.choose(ledger, given, consent)
         for table in given:
             receipts.record(ledger, table, consent, lists.name)
+            if roster.is_canvas:  # Moodle replaces an earlier feedback file, so it gets every page again.
+                receipts.record_pages(ledger, results, table, consent, lists.name)
     written = [wrong_gradebooks.digest_of(table.render(table.written)) for table in given if table.written]
     ledger.tables = tuple(dict.fromkeys([*ledger.tables, *written]))
     reminders = [SAME_FILE] if is_given and roster.is_canvas and lists.is_repeated and not lists.later_gradebook else []

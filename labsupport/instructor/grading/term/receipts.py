@@ -10,7 +10,7 @@ from __future__ import annotations
 import collections
 from collections.abc import Sequence
 
-from labsupport.instructor.grading.reports import comments
+from labsupport.instructor.grading.reports import comments, readers
 from labsupport.instructor.grading.reports.differences import is_of_group
 from labsupport.instructor.grading.reports.upload import Import
 from labsupport.instructor.grading.results import Difference, Results, Status
@@ -51,10 +51,7 @@ def record(ledger: Ledger, table: Import, consent: Consent, gradebook: str) -> N
             ledger.totals[student_of(row)] = tuple(one.points for one in exported)
     for learner, own in by_record.items():
         known = _with_marks(ledger.rows[learner][table.assignment], own, gradebook)
-        known = _with_left(known, own, consent)
-        if not table.skips_stale_rows:
-            known = _with_page(known, own, gradebook, consent)
-        ledger.rows[learner][table.assignment] = known
+        ledger.rows[learner][table.assignment] = _with_left(known, own, consent)
 
     for row in rows:
         if table.skips_stale_rows and row.paper and (row.is_written or row.status is Status.SAME):
@@ -118,19 +115,26 @@ def _with_left(known: Row, rows: Sequence[Difference], consent: Consent) -> Row:
     return known
 
 
-def _with_page(known: Row, rows: Sequence[Difference], gradebook: str, consent: Consent) -> Row:
-    """Return a record with the state of its page for Canvas, and flag the rows if that page has to be uploaded."""
-    if _waits_for_mark(known, score_of(rows[0])):
-        return known
-    is_new = known.packed != known.page
-    for row in rows:
-        row.has_new_page = is_new or consent.packs_all
-    if is_new:
-        return records.replace(known, packed=known.page, packed_with=gradebook)
-    # With the same gradebook, the instructor may be repeating an export whose files have not been used yet.
-    if all(row.is_delivered for row in rows) and known.packed_with != gradebook:
-        return records.replace(known, packed_with="")
-    return known
+def record_pages(ledger: Ledger, results: Results, table: Import, consent: Consent, gradebook: str) -> None:
+    """Remember the pages that an export packs for Canvas, and those that are sent. `record` must come first."""
+    exported = collections.defaultdict(list)
+    for row in table.rows:
+        if row.is_listed and row.paper and not _waits_for_mark(remembered_of(ledger, row), score_of(row)):
+            exported[row.learner].append(row)
+    for lesson in (one for one in results.lessons if one.name == table.assignment):
+        # A group has one page, which changes with the result of any member.
+        for _, members in readers.of(results, lesson):
+            rows = [row for learner, _ in members for row in exported[learner.name]]
+            known = {learner.name: ledger.rows[learner.name][lesson.name] for learner, _ in members}
+            is_new = any(one.packed != one.page for one in known.values())
+            for row in rows:
+                row.has_new_page = is_new or consent.packs_all
+            for name, one in known.items():
+                if rows and is_new:
+                    ledger.rows[name][lesson.name] = records.replace(one, packed=one.page, packed_with=gradebook)
+                # With the same gradebook, the instructor may be repeating an export whose files are still unused.
+                elif rows and all(row.is_delivered for row in rows) and one.packed_with != gradebook:
+                    ledger.rows[name][lesson.name] = records.replace(one, packed_with="")
 
 
 def _waits_for_mark(known: Row, score: Score) -> bool:
