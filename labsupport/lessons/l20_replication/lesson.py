@@ -284,8 +284,8 @@ LESSON = Lesson(
                     [
                         "chains of one to four servers, without faults",
                         "the tail answers a get on its own",
-                        "an update is delayed on its way to the tail",
                         "a client retries, and old commands arrive again",
+                        "an update is delayed on its way to the tail",
                     ],
                     requirements=[1, 2, 3, 5, 8],
                     question="Start from `NaiveChainServer`, which treats a client's command and a forwarded one "
