@@ -234,3 +234,12 @@ def test_a_deletion_claims_no_import_because_of_canvass_own_zero(week, lms, grad
         exports.OUT_OF_DATE.format(file="canvas_00.csv"),
         exports.MUST_WAIT.format(file="feedback_00.zip"),
     )
+
+
+def test_a_changed_page_is_announced_if_each_member_has_uploaded_a_file(lms, grade, out):
+    policy = '[assignments.00]\ngroups = [["ann", "bob"]]'
+    grade({lms.submit("ann"): RIGHT, lms.submit("bob"): PARTLY}, policy=policy, listed=lms.download())
+    lms.upload(out)
+    grade(listed=lms.download())
+    done = grade(lines="ann,00,,,Well done.\nbob,00,,,Well done.", listed=lms.download())
+    assert "feedback_00.zip: Upload it (2 in all)" in done.printed

@@ -53,8 +53,8 @@ class Import:
     @property
     def was_imported(self) -> bool:
         """Whether the given gradebook has the marks of the earlier file, apart from what the instructor leaves."""
-        compared = [row for row in self.stored_rows if self.is_given and row.is_listed]
-        return bool(compared) and self._is_current and all(row.is_delivered for row in compared)
+        is_shown = all(row.is_listed and row.is_delivered for row in self.stored_rows)
+        return self.is_given and self._is_current and is_shown
 
     @property
     def _is_current(self) -> bool:

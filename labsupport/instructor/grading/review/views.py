@@ -81,6 +81,7 @@ def _export(desk: Desk, query: Form) -> str:
         stamp=export.stamp(found),
         differences=differences,
         kept_mark=export.kept_mark,
+        same_file=exporting.SAME_FILE,
         Status=Status,
     )
 

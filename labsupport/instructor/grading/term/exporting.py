@@ -70,7 +70,7 @@ def planned(
                 receipts.record_pages(ledger, results, table, consent, lists.name)
     written = [wrong_gradebooks.digest_of(table.render(table.written)) for table in given if table.written]
     ledger.tables = tuple(dict.fromkeys([*ledger.tables, *written]))
-    reminders = [SAME_FILE] if is_given and roster.is_canvas and lists.is_repeated and not lists.later_gradebook else []
+    reminders = [SAME_FILE] if is_given and roster.is_canvas and lists.is_repeated else []
     for table in given:
         if names := [row.person for row in table.rows if row.status is Status.WRITTEN_BEFORE and not row.is_written]:
             reminders.append(WRITTEN_BEFORE.format(file=table.file, names=some(names)))

@@ -126,9 +126,9 @@ def record_pages(ledger: Ledger, results: Results, table: Import, consent: Conse
         for _, members in readers.of(results, lesson):
             rows = [row for learner, _ in members for row in exported[learner.name]]
             known = {learner.name: ledger.rows[learner.name][lesson.name] for learner, _ in members}
-            is_new = any(one.packed != one.page for one in known.values())
+            is_new = any(one.packed != one.page for name, one in known.items() if one.packed or exported[name])
             for row in rows:
-                row.has_new_page = is_new or consent.packs_all
+                row.has_new_page |= is_new or consent.packs_all
             for name, one in known.items():
                 if rows and is_new:
                     ledger.rows[name][lesson.name] = records.replace(one, packed=one.page, packed_with=gradebook)
