@@ -33,6 +33,7 @@ VARIANTS = {
     ("keeps_ids_for_a_day", "lock_for_an_hour"),
     ("decision_only_on_inquiry", "sequential_rpc"),
     ("ids_by_hand", "nested_carrier"),
+    ("last_ten_replies", "last_thousand_replies"),
     ("look_up_afterwards", "one_transaction_too"),
     ("backup_sends_the_result", "ignores_commands_while_busy", "window_with_cumulative_acks"),
     ("cache_shortens_the_term", "durable_two_second_leases", "fetch_waits_for_writers"),

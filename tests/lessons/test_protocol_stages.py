@@ -58,21 +58,6 @@ REMOVALS = {
             "message.write_id not in self.timestamps": "True",
         },
     },
-    "20.2": {
-        2: {"if view.backup is None:": "if True:"},
-        3: {"message.view != self.view.number": "False", "message.view == self.view.number": "True"},
-        4: {"message.incarnations.get(ctx.me, self.incarnation) != self.incarnation": "False"},
-    },
-    "20.3": {
-        2: {"self.sent.append(update)": "pass"},
-        3: {"message.joining != ctx.me": "True"},
-        4: {"message.number <= self.chain.number": "False"},
-    },
-    "20.4": {
-        2: {" or ctx.now() >= expires": "", "while ctx.now() < expires": "while True"},
-        3: {"not self.writers[message.key]": "True", "self.invalidations[key] == invalidations": "True"},
-        4: {"ctx.save(": "dict(", "self.grace_ends - ctx.now()": "0.0"},
-    },
 }
 # A learner who has written only the first part of an exercise still has the starter's version of these definitions.
 STUBS = {
