@@ -46,11 +46,12 @@ def write(results: Results, folder: Path, imports: Sequence[Import], names: Sequ
     with_withheld = {assignment for _, assignment in results.withheld_pages & pages - results.sent_pages}
     with_news = {row.assignment for row in results.differences if row.is_written or row.has_new_page}
     for lesson in results.lessons:
-        own = _by_recipient(results, lesson, left_out)
+        replies = readers.of(results, lesson)
+        own = _by_recipient(results, lesson, replies, left_out)
         if own.learners:
             path = folder / _archive_name(lesson.name)
             stamps.refresh(path, own.learners, functools.partial(feedback.write, own, lesson, path))
-            advice = _feedback_advice(results, own, lesson)
+            advice = _feedback_advice(results, own, lesson, replies)
             advice += LACKS_SENT.format(recovery=RECOVERY) if lesson.name in with_sent else ""
             listed.append(Export(path.name, advice, lesson.name in with_news))
         elif lesson.name in with_sent:
@@ -75,13 +76,13 @@ def _archive_name(assignment: str) -> str:
     return f"feedback_{assignment}.zip"
 
 
-def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
+def _feedback_advice(results: Results, own: Results, lesson: Lesson, replies: readers.Replies) -> str:
     files = [file for learner in own.learners for file in learner.papers[0].files]
     advice = f"Upload it after the marks, as multiple feedback files ({len(own.learners)})."
     if any(file.system is System.CANVAS for file in files):
         advice = f"Upload it ({len(own.learners)} in all) with Re-Upload Submissions, and only once."
     papers = [(learner, paper) for learner, paper in results.papers(lesson) if paper.is_final and paper.files]
-    with_file = {learner.name for _, members in readers.of(results, lesson) for learner, _ in members}
+    with_file = {learner.name for _, members in replies for learner, _ in members}
     if without := [learner.name for learner, _ in papers if learner.name not in with_file]:
         advice += f" It has no file for work that came in another way, so send these from learners/: {some(without)}."
     if any(file.is_shared and file.system is System.CANVAS for _, paper in papers for file in paper.files):
@@ -89,14 +90,16 @@ def _feedback_advice(results: Results, own: Results, lesson: Lesson) -> str:
     return advice
 
 
-def _by_recipient(results: Results, lesson: Lesson, unchosen: Collection[tuple[str, str]]) -> Results:
+def _by_recipient(
+    results: Results, lesson: Lesson, replies: readers.Replies, left_out: Collection[tuple[str, str]]
+) -> Results:
     """Return one lesson's results with one entry for each feedback file.
 
     The LMS shows a group's file to all its members, so it has only the instructor's changes that they share.
     """
     learners = []
-    for answered, members in readers.of(results, lesson):
-        exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in unchosen]
+    for answered, members in replies:
+        exported = [paper for one, paper in members if paper.is_final and (one.name, lesson.number) not in left_out]
         if exported:
             page = group_feedback.shared(exported, [paper for _, paper in members])
             if page.files[0] != answered:  # The feedback file is named after the first one.

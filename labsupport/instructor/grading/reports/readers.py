@@ -9,8 +9,10 @@ from labsupport.checks.exercise import Lesson
 from labsupport.instructor.grading.intake.submissions import HandIn
 from labsupport.instructor.grading.results import Learner, Paper, Results
 
+Replies = list[tuple[HandIn, list[tuple[Learner, Paper]]]]
 
-def of(results: Results, lesson: Lesson) -> list[tuple[HandIn, list[tuple[Learner, Paper]]]]:
+
+def of(results: Results, lesson: Lesson) -> Replies:
     """Return each submitted file that gets a reply, with the learners who can read that reply."""
     papers = results.papers(lesson)
     # Canvas names a group's file after one member, and only that member's copy of it may have the name for a reply.

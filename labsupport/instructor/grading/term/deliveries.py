@@ -161,7 +161,7 @@ def _may_be_chance(row: Difference, known: Row) -> bool:
         return False
     if score_of(row) not in known.exported:
         return True
-    return known.exported[-1] == score_of(row) and bool(known.written_with) and is_unchanged(row, known.lms_text)
+    return bool(known.written_with) and _was_replaced(row, known)
 
 
 def is_unchanged(row: Difference, cell: str) -> bool:
@@ -174,9 +174,8 @@ def _may_be_penalty(row: Difference, known: Row) -> bool:
     value = number(row.shown)
     if not row.is_late_in_canvas or row.status is not Status.TYPED or value is None:
         return False
-    was_exported = known.exported[-1:] == (score_of(row),)
     is_earlier_mark = any(_shows(row, one) for one in (*known.superseded, *known.exported))
-    return was_exported and not is_unchanged(row, known.lms_text) and 0 < value < row.new and not is_earlier_mark
+    return _has_changed_since_export(row, known) and 0 < value < row.new and not is_earlier_mark
 
 
 def _has_late_attempt(row: Difference) -> bool:
@@ -193,7 +192,7 @@ def _why(row: Difference, known: Row) -> str:
     causes = list(known.causes) if row.shown or row.status is Status.LOWER else [FIRST_MARK]
     if row.may_be_penalty:
         causes = [PENALTY]
-    elif row.is_typed and known.exported[-1:] == (score_of(row),) and not is_unchanged(row, known.lms_text):
+    elif row.is_typed and _has_changed_since_export(row, known):
         causes = [EDITED]
     if row.paper and not row.paper.has_work:
         causes = ["nothing was submitted"]
@@ -231,6 +230,11 @@ def _is_written(row: Difference, known: Row, consent: Consent, is_fresh: bool) -
 def _was_replaced(row: Difference, known: Row) -> bool:
     """Return whether an earlier file has replaced this value with this mark, so the gradebook may be old."""
     return known.exported[-1:] == (score_of(row),) and is_unchanged(row, known.lms_text)
+
+
+def _has_changed_since_export(row: Difference, known: Row) -> bool:
+    """Return whether this mark was the last one written, and the LMS had another value at that time."""
+    return known.exported[-1:] == (score_of(row),) and not is_unchanged(row, known.lms_text)
 
 
 def _is_chosen(row: Difference, known: Row, consent: Consent) -> bool:

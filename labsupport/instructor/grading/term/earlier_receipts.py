@@ -23,7 +23,7 @@ def adopt(ledger: Ledger, folder: Path) -> None:
     for learner, rows in ledger.rows.items():
         for name, stored in rows.items():
             row = records.replace(stored, remarks=remarks.get((learner, name), ()))
-            if row.exported and str(row.exported[-1]) == row.shown and not row.is_unchosen:
+            if row.was_written and not row.is_unchosen:
                 rows[name] = records.replace(row, packed=row.page, packed_with=ledger.class_list)
     outputs = Guard(folder, record_paths.OUTPUTS, folder).listed
     written = [tables.read_csv(folder / name) for name in outputs if name.startswith(("canvas_", "moodle_"))]

@@ -118,6 +118,11 @@ class Row:
             return self.unasked
         return () if self.shown in (UNDECIDED, "excused", NO_MARK) else self.work or (NO_WORK,)
 
+    @property
+    def was_written(self) -> bool:
+        """Whether the row's mark is the last one that was written."""
+        return bool(self.exported) and str(self.exported[-1]) == self.shown
+
     def is_exported(self, score: Score) -> bool:
         """Return whether the LMS needs no row for this mark, because it was the last one written or its row is left."""
         return not self.is_unchosen and (self.exported[-1:] == (score,) or self.left_mark == score)
@@ -240,8 +245,7 @@ class Ledger:
                     folder.earned = row.earned
                     folder.standing = row.standing
                     folder.unasked = frozenset(row.final_before_doubts)
-                    is_exported = bool(row.exported) and str(row.exported[-1]) == row.shown
-                    folder.exported = row.exported[-1].points if is_exported else None
+                    folder.exported = row.exported[-1].points if row.was_written else None
 
     def recall_versions(self, filed: Filed, downloads: Sequence[str]) -> None:
         """Label each new version, and note in each folder its labels. `downloads` has IDs in their order of arrival."""
@@ -323,8 +327,7 @@ class Ledger:
                 if new.shown == old.shown and not paper.open:
                     continue
                 why = _why(old, new, paper, edits[name])
-                was_written = bool(old.exported) and str(old.exported[-1]) == old.shown
-                earlier = () if was_written else old.causes
+                earlier = () if old.was_written else old.causes
                 # Of two causes that differ only in a number, such as two late penalties, the later one holds.
                 latest = {re.sub(r"[\d.]+", "", cause): cause for cause in (*earlier, *why)}
                 causes = [cause for cause in earlier if cause in latest.values() and cause not in why]
