@@ -243,3 +243,17 @@ def test_a_changed_page_is_announced_if_each_member_has_uploaded_a_file(lms, gra
     grade(listed=lms.download())
     done = grade(lines="ann,00,,,Well done.\nbob,00,,,Well done.", listed=lms.download())
     assert "feedback_00.zip: Upload it (2 in all)" in done.printed
+
+
+def test_a_groups_page_follows_an_excused_member_whom_an_earlier_ledger_has_not_recorded(lms, grade, out):
+    policy = '[assignments.00]\ngroups = [["ann", "bob"]]'
+    lines = "ann,00,,,Well done.\nbob,00,EX"
+    grade({lms.submit("ann"): RIGHT}, policy=policy, lines=lines, listed=lms.download())
+    path = out / "record/ledger.json"
+    ledger = json.loads(path.read_bytes())
+    ledger["rows"]["bob"]["00"] |= {"packed": "", "packed_with": ""}
+    path.write_text(json.dumps(ledger))
+    lms.upload(out)
+    assert not grade(listed=lms.download()).results.exports
+    [page] = grade(lines=f"{lines},,Well done.", listed=lms.download()).feedback().values()
+    assert b"Well done." in page

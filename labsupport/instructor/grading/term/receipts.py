@@ -134,7 +134,7 @@ def record_pages(ledger: Ledger, results: Results, table: Import, consent: Conse
                     ledger.rows[name][lesson.name] = records.replace(one, packed=one.page, packed_with=gradebook)
                 # With the same gradebook, the instructor may be repeating an export whose files are still unused.
                 elif rows and all(row.is_delivered for row in rows) and one.packed_with != gradebook:
-                    ledger.rows[name][lesson.name] = records.replace(one, packed_with="")
+                    ledger.rows[name][lesson.name] = records.replace(one, packed=one.page, packed_with="")
 
 
 def _waits_for_mark(known: Row, score: Score) -> bool:
