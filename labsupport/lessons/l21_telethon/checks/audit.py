@@ -1,0 +1,239 @@
+"""Interrupt the work on a pledge, and then compare `Get` with the bank's charges and the announcements."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Hashable, Iterator
+from concurrent.futures import Future
+from typing import Any
+
+from google.protobuf.message import DecodeError
+
+from labsupport.lessons.l21_telethon.checks import focus
+from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD, RESPONSE, Donors
+from labsupport.lessons.l21_telethon.checks.fault_points import PledgeSteps
+from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
+from labsupport.lessons.l21_telethon.outside import DECLINED, PAID, PAID_SUBJECT, STATE_NAMES, Reply, brief, idl
+from labsupport.observe.record.scene import Proof
+from labsupport.observe.wiretap import Stop, WireEvent
+from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS
+
+WITHOUT_FAULTS = "although nothing failed"
+
+
+@dataclasses.dataclass
+class Interruption:
+    """One repetition of a sweep: a pledge, the call that made it, and the message that `held` is holding back.
+
+    Attributes:
+        last_step: The process's last message about the pledge before the held one, if there is one. A crash before
+            that message did no harm in an earlier repetition, so it is where a failure begins.
+    """
+
+    pledge: Any
+    call: Future[Reply]
+    held: Stop
+    last_step: WireEvent | None
+
+    @property
+    def after_kill(self) -> str:
+        return f"after {self.held.event.who} was killed before its {self.held.event.label} arrived"
+
+
+class Audit(Donors):
+    """A check that can interrupt a pledge at each of its steps, and that knows what must have become of it."""
+
+    def each_step(self, who: str, is_done: Callable[[Any], object] | None = None) -> Iterator[Interruption]:
+        """Make one pledge after another, and hold back a further step of the process `who` for each.
+
+        The sweep ends with a pledge that has no untried step before `is_done(pledge)`, or before `Make` returns.
+        """
+        tried: set[Hashable] = set()
+        for _ in range(MAX_FAULT_POINTS):
+            interruption = self._interrupt(who, is_done, tried)
+            if not self.reached("a message is held back", interruption):
+                break
+            assert interruption
+            yield interruption
+
+    def _interrupt(
+        self, who: str, is_done: Callable[[Any], object] | None, tried: set[Hashable]
+    ) -> Interruption | None:
+        self.begin_repetition()
+        pledge = self.follow_new_pledge()
+        steps = PledgeSteps(who, pledge.id, self.pledge_ids(), list(self.wire.events), tried)
+        held = self.wire.stop_at(steps)
+        call = self.begin_call("Make", pledge)
+        has_progressed = self.waits(lambda: held.reached or (is_done(pledge) if is_done else call.done()))
+        self.must(
+            has_progressed, misconception="", sentence=f"{pledge.id} was not finished, {WITHOUT_FAULTS} this time"
+        )
+        if not self.waits(lambda: held.reached, NEXT_STEP_S):
+            held.release()
+            return None
+        # If the process has taken no step yet, the pledge can only be lost through the way in which it was handed over.
+        received = [event for event in self.events if event.who == who and not event.sent and event.at < held.event.at]
+        handovers = [event for event in received if focus.names(event, [pledge.id])]
+        earlier = steps.taken or handovers
+        return Interruption(pledge, call, held, last_step=earlier[-1] if earlier else None)
+
+    def kill_worker_at_each_step(self, is_done: Callable[[Any], object]) -> Iterator[Interruption]:
+        """Yield each repetition of a sweep of worker-1, once that process has been killed and started again."""
+        for interruption in self.each_step("worker-1", is_done):
+            self.reply_to(interruption.call, "Make")
+            self.crash("worker-1", "it is restarted at once", interruption.held)
+            self.start("worker-1")
+            yield interruption
+
+    # ---------------------------------------------------------------- what must become of a pledge
+
+    def is_charged(self, pledge: Any) -> bool:
+        return bool(self.bank.charges_for(pledge.id))
+
+    def has_reached_bank(self, pledge: Any) -> bool:
+        return any(request.pledge.id == pledge.id for _, request in self.bank_calls)
+
+    def must_settle(self, pledge: Any, when: str, interruption: Interruption | None = None) -> None:
+        """Require that the bank decides a known pledge soon, charges it at most once, and that `Get` says so."""
+        self.follow(pledge.id)
+        state = DECLINED if pledge.donor == BAD_CARD else PAID
+        is_decided = self.has_reached_bank if state == DECLINED else self.is_charged
+        if not self.waits(lambda: is_decided(pledge) or self._shares_key(pledge)):
+            self.must_not_claim_result(pledge, self.get(pledge), when)
+            self._reject_unfinished(pledge, f"was never charged {when}", "one charge", "none", interruption)
+        self.audit_bank(when)
+
+        def is_final(reply: Reply) -> bool:
+            return reply.status is not None and reply.status.state in (PAID, DECLINED)
+
+        reply = self.repeat_call("Get", idl().PledgeId(id=pledge.id), is_final)
+        self.audit_bank(when)
+        self.must_not_claim_result(pledge, reply, when)
+        expected = idl().Status(pledge=pledge, state=state)
+        if reply.status != expected:
+            sentence = f"reached the bank, but Get never returned it as {STATE_NAMES[state]} {when}"
+            self._reject_unfinished(pledge, sentence, brief(expected), str(reply), interruption)
+
+    def must_not_claim_result(self, pledge: Any, reply: Reply, when: str) -> None:
+        state = reply.status.state if reply.status else None
+        self.must(
+            state != DECLINED or (pledge.donor == BAD_CARD and self.has_reached_bank(pledge)),
+            misconception=self._if_listed("false_decline"),
+            sentence=f"{pledge.id} became DECLINED {when}, but the bank has not declined it",
+            expected="PENDING until the bank has decided",
+            got="DECLINED",
+            at=RESPONSE,
+        )
+        self.must(
+            state != PAID or self.is_charged(pledge),
+            misconception="",
+            sentence=f"{pledge.id} became PAID {when}, but the bank has taken no money for it",
+            expected="PAID only after the bank has approved it",
+            got="PAID",
+            at=RESPONSE,
+        )
+
+    def _shares_key(self, pledge: Any) -> str:
+        """Return the ID of another pledge that has used an idempotency key of this one, if there is any."""
+        requests = [request for _, request in self.bank_calls if request.idempotency_key]
+        keys = {request.idempotency_key for request in requests if request.pledge.id == pledge.id}
+        others = [one.pledge.id for one in requests if one.idempotency_key in keys and one.pledge.id != pledge.id]
+        return others[0] if others else ""
+
+    def audit_bank(self, when: str) -> None:
+        """Require that only workers have called the bank, and that each charge is the only one for a real pledge."""
+        for who, request in list(self.bank_calls):
+            pledge = request.pledge
+            if not who.startswith("worker"):
+                self._reject_about([pledge.id], f"{who} called the bank, which only a worker may do", at="Charge(")
+            if pledge != self.pledges.get(pledge.id):
+                sentence = f"the bank was asked to charge ({brief(pledge)}), which is not a pledge that was accepted"
+                self._reject_about([pledge.id], sentence, at=f"Charge({brief(request)}")
+            if other_id := self._shares_key(pledge):
+                sentence = f"{pledge.id} and {other_id} used the same idempotency key, so the bank decided only one"
+                self._reject_about([pledge.id, other_id], sentence, "shared_key", at="Charge(")
+            keys = [charge.idempotency_key for charge in self.bank.charges_for(pledge.id)]
+            if len(keys) > 1:
+                sentence = f"{pledge.id} was charged {len(keys)} times {when}, with the idempotency keys {keys}"
+                self._reject_about([pledge.id], sentence, "no_stable_key", at=("Charge(", pledge.id))
+
+    def is_announced(self, pledge: Any) -> bool:
+        return pledge in [_parsed(announcement.payload) for announcement in self.announcements]
+
+    def must_announce(self, pledge: Any, when: str, interruption: Interruption | None = None) -> None:
+        """Require that a paid pledge is announced soon."""
+        self.follow(pledge.id)
+        is_announced = self.waits(lambda: self.is_announced(pledge))
+        self.audit_announcements()
+        if not is_announced:
+            expected = f"a message on {PAID_SUBJECT}"
+            self._reject_unfinished(pledge, f"was paid but never announced {when}", expected, "none", interruption)
+
+    def audit_announcements(self) -> None:
+        """Require that each announcement so far is a pledge that the bank had approved."""
+        for payload, charged in list(self.announcements):
+            pledge = _parsed(payload)
+            if pledge is None or pledge != self.pledges.get(pledge.id):
+                self.must(
+                    False,
+                    misconception="",
+                    sentence=f"a message on {PAID_SUBJECT} is not a serialized Pledge that a donor has made",
+                    expected="the bytes of pledge.SerializeToString(), with the ID, the donor and the amount",
+                    got=repr(payload[:100]),
+                    at=PAID_SUBJECT,
+                )
+            elif pledge.id not in charged:
+                sentence = f"{pledge.id} was announced, but the bank had not approved it"
+                self._reject_about([pledge.id], sentence, "announces_unpaid", at=(PAID_SUBJECT, pledge.id))
+
+    # ---------------------------------------------------------------- explaining a failure
+
+    def _reject_about(self, pledge_ids: list[str], sentence: str, misconception: str = "", *, at: Proof) -> None:
+        self.follow(*pledge_ids)
+        self.must(False, misconception=self._if_listed(misconception), sentence=sentence, at=at)
+
+    def _if_listed(self, misconception: str) -> str:
+        """Return a misconception's ID unless it belongs to another milestone, which the answer has then broken too."""
+        return misconception if misconception in self.run.exercise.misconceptions else ""
+
+    def _reject_unfinished(
+        self, pledge: Any, sentence: str, expected: str, got: str, interruption: Interruption | None
+    ) -> None:
+        misconception, cause = self._diagnose(interruption) if interruption else ("", None)
+        self.must(
+            False,
+            misconception=self._if_listed(misconception),
+            sentence=f"{pledge.id} {sentence}",
+            expected=expected,
+            got=got,
+            at=cause,
+        )
+
+    def _diagnose(self, interruption: Interruption) -> tuple[str, Proof]:
+        """Return the mistake that the messages prove for a pledge that a crash has left unfinished, and its place."""
+        held = interruption.held.event
+        last_step = interruption.last_step
+        killed_at = held.passage.ended_at or held.at
+        named = [event for event in self.events if event.concerns([interruption.pledge.id])]
+        by_workers = [event for event in named if event.who.startswith("worker") and event.at > killed_at]
+
+        sent_meanwhile = [event for event in named if event.sent and held.at < event.at < killed_at]
+        has_gone_on = any(event.who == held.who for event in sent_meanwhile)
+        has_accepted = held.who.startswith("api") and interruption.call.result().status is not None
+        if held.kind == "publish" and (has_gone_on or has_accepted) and not by_workers:
+            return "unconfirmed_publish", held
+        if last_step and last_step.kind == "ack" and not by_workers:
+            return "early_ack", last_step
+        if last_step and last_step.sent and held.who.startswith("api") and not by_workers:
+            return "dual_write", last_step
+        acks = [event for event in by_workers if event.kind == "ack"]
+        if acks and held.name not in {event.name for event in by_workers}:
+            return "drops_redelivery", last_step or acks[-1]
+        return "", last_step or held
+
+
+def _parsed(payload: bytes) -> Any:
+    try:
+        return idl().Pledge.FromString(payload)
+    except DecodeError:
+        return None

@@ -1,0 +1,126 @@
+"""Play the donors, who call the learner's API."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any
+
+from grpc import StatusCode
+
+from labsupport.checks.rpc import beside
+from labsupport.checks.run import Cited, Named
+from labsupport.lessons.l21_telethon.checks import focus
+from labsupport.lessons.l21_telethon.checks.processes import Processes
+from labsupport.lessons.l21_telethon.outside import Reply, brief, call_api, idl
+from labsupport.observe.wiretap import Caption, WireEvent
+
+DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
+BAD_CARD = "Mallory"
+RETRY_INTERVAL_S = 0.1
+RESPONSE = "-> donor"  # A verdict finds the API's last response by these words.
+
+
+class Donors(Processes):
+    """A check that makes pledges.
+
+    Attributes:
+        pledges: Each pledge by its ID, as the telethon must know it if it knows that ID at all.
+    """
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.pledges: dict[str, Any] = {}
+
+    def begin(self) -> None:
+        super().begin()
+        self.bank.bad_cards.add(BAD_CARD)
+
+    def pledge_ids(self) -> list[str]:
+        return list(self.pledges)
+
+    def new_pledge(self, **fields: Any) -> Any:
+        """Return a pledge with a new ID and random values, except for `fields`."""
+        random = self.run.random
+        values = {"donor": random.choice(DONORS), "cents": random.randrange(100, 10_000), **fields}
+        pledge = idl().Pledge(id=f"p{random.randrange(16**6):06x}", **values)
+        self.pledges[pledge.id] = pledge
+        return pledge
+
+    def follow_new_pledge(self, **fields: Any) -> Any:
+        """Return a new pledge, and make it the only one that a failing card shows."""
+        pledge = self.new_pledge(**fields)
+        self.story(pledge.id)
+        return pledge
+
+    def follow(self, *about: str) -> None:
+        """Change what a failing card shows, without forgetting the events so far."""
+        self.about = self.run.scene.about = about
+
+    def begin_call(self, method: str, request: Any, who: str = "api-1") -> Future[Reply]:
+        """Start a call of "Make" or "Get". It has no deadline, because it ends with the process at the latest."""
+
+        def show(caption: Caption, *, is_response: bool) -> None:
+            self.wire.shown.append(
+                WireEvent(who, "other", is_response, "", (request.id,), peer="donor", caption=caption)
+            )
+
+        def call() -> Reply:
+            reply = call_api(self.settings[who]["API_ADDRESS"], method, request, timeout_s=None)
+            show(Caption(reply.code.name, str(reply)), is_response=True)
+            return reply
+
+        show(Caption(method, f"{method}({brief(request)})"), is_response=False)
+        return beside(call)
+
+    def reply_to(self, call: Future[Reply], method: str, who: str = "api-1") -> Reply:
+        self.must(self.waits(call.done), misconception="", sentence=f"{who} did not respond to {method}")
+        return call.result()
+
+    def call(self, method: str, request: Any, who: str = "api-1") -> Reply:
+        return self.reply_to(self.begin_call(method, request, who), method, who)
+
+    def get(self, pledge: Any, who: str = "api-1") -> Reply:
+        return self.call("Get", idl().PledgeId(id=pledge.id), who)
+
+    def make(self, pledge: Any, who: str = "api-1") -> Reply:
+        """Make a pledge, which must be accepted."""
+        reply = self.call("Make", pledge, who)
+        self.must_have_code(reply, StatusCode.OK, f"{who} did not accept the valid pledge {pledge.id}")
+        return reply
+
+    def must_have_code(
+        self, reply: Reply, code: StatusCode, sentence: str, misconception: Named = "", requirement: Cited = ""
+    ) -> None:
+        self.must(
+            reply.code == code,
+            misconception=misconception,
+            sentence=sentence,
+            expected=code.name,
+            got=reply,
+            at=RESPONSE,
+            requirement=requirement,
+        )
+
+    def repeat_call(self, method: str, request: Any, is_final: Callable[[Reply], object]) -> Reply:
+        """Repeat a call to api-1 until its reply is final, or "soon" is over. A card shows only the last call."""
+        first = last = len(self.wire.shown)
+        pending = self.begin_call(method, request)
+        sent_at = time.monotonic()
+
+        def has_final_reply() -> bool:
+            nonlocal last, pending, sent_at
+            if pending.done() and is_final(pending.result()):
+                return True
+            if pending.done() and time.monotonic() - sent_at > RETRY_INTERVAL_S:
+                last = len(self.wire.shown)
+                pending = self.begin_call(method, request)
+                sent_at = time.monotonic()
+            return False
+
+        self.waits(has_final_reply)
+        for index in range(first, last):
+            if self.wire.shown[index].who == "api-1":
+                self.wire.shown[index] = focus.as_routine(self.wire.shown[index])
+        return self.reply_to(pending, method)

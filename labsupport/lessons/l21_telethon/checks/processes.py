@@ -1,0 +1,255 @@
+"""Run a learner's telethon as several processes, and play the bank, the screen and a subscriber for them."""
+
+from __future__ import annotations
+
+import functools
+import socket
+import threading
+import time
+from collections.abc import Callable
+from typing import Any, Literal, NamedTuple, TypeVar
+
+import grpc
+
+from labsupport.checks.rabbitmq import Queues
+from labsupport.checks.rpc import Called
+from labsupport.checks.stage import PATIENCE_S, SLOW_SERVER_S, Stage
+from labsupport.lessons.l21_telethon import outside
+from labsupport.lessons.l21_telethon.checks import focus
+from labsupport.lessons.l21_telethon.outside import brief, idl
+from labsupport.observe.child import Child, ChildEnded
+from labsupport.observe.wiretap import Caption, Stop, WireEvent
+from labsupport.services import Nats, Redis
+from labsupport.services.network import ports
+
+T = TypeVar("T")
+BankFault = Literal["", "down", "loses the response", "hangs"]
+
+LEASE_S = 1.0
+SOON_S = 6 * LEASE_S  # The statement allows five leases, and the sixth is a margin.
+NEXT_STEP_S = 0.4  # A process that is not waiting for anything takes its next step within this time.
+POLL_INTERVAL_S = 0.02
+
+
+class ShowCall(NamedTuple):
+    """A call of `Show` that has reached the screen."""
+
+    who: str
+    cents: int
+    token: int
+    is_accepted: bool
+    event: WireEvent
+
+
+class Announcement(NamedTuple):
+    """A message on the subject for paid pledges, with the IDs of the pledges that had been charged on its arrival."""
+
+    payload: bytes
+    charged: frozenset[str]
+
+
+def run_role(given: Any, tell: Any, role: str, env: dict[str, str]) -> None:
+    """Run the learner's program in the child process."""
+    tell("running")
+    given.run_telethon(role, env)
+
+
+class Processes(Stage):
+    """The base of the telethon's checks. A process is named after its role, as in "worker-1".
+
+    Attributes:
+        bank_fault: Returns what the bank does wrong with a `ChargeRequest` at this moment.
+        bank_calls: The caller and the request of each call that has reached the bank.
+    """
+
+    def begin(self) -> None:
+        self.redis = self.keep_open(self.run.lend(Redis))
+        self.nats = self.keep_open(self.run.lend(Nats))
+        self.queues = self.keep_open(Queues.of(self.run))
+        self.processes: dict[str, Child] = {}
+        self.settings: dict[str, dict[str, str]] = {}
+        self.paused: set[str] = set()
+        self.bank = outside.Bank()
+        self.bank_fault: Callable[[Any], BankFault] = lambda request: ""
+        self.bank_calls: list[tuple[str, Any]] = []
+        self.screen = outside.Screen()
+        self.show_calls: list[ShowCall] = []
+        self.announcements: list[Announcement] = []
+        self._screen_lock = threading.Lock()
+        self.subscribe()
+
+    def __exit__(self, *error: Any) -> None:
+        super().__exit__(*error)
+        self.wire.shown[:] = focus.folded(self.wire.shown, self.about, self.pledge_ids())
+
+    def pledge_ids(self) -> list[str]:
+        """Return the IDs of all pledges so far."""
+        return []
+
+    def round_trip(self) -> None:
+        self.queues.round_trip()
+
+    # ---------------------------------------------------------------- the parties that the check plays
+
+    def subscribe(self) -> None:
+        def receive(payload: bytes) -> None:
+            charged = frozenset(charge.pledge.id for charge in self.bank.charges)
+            self.announcements.append(Announcement(payload, charged))
+
+        self.keep_open(outside.Subscriber(self.nats.url, receive))
+
+    def _charge(self, who: str, request: Any, context: grpc.ServicerContext) -> Any:
+        pledge = request.pledge
+        self._admit(who, "bank", "Charge", request)
+        self.bank_calls.append((who, request))
+        fault = self.bank_fault(request)
+        while fault == "hangs" and context.is_active() and self.bank_fault(request):
+            time.sleep(POLL_INTERVAL_S)
+        if fault in ("down", "hangs"):
+            self._refuse(who, "bank", pledge.id, context, grpc.StatusCode.UNAVAILABLE, "the bank is down")
+        earlier_charges = len(self.bank.charges_for(pledge.id))
+        is_approved = self.bank.charge(request)
+        if len(self.bank.charges_for(pledge.id)) > earlier_charges and pledge.id in self.about:
+            self.wire.show(f"check: the bank takes {pledge.cents} cents for {pledge.id}")
+        if fault:
+            self._refuse(who, "bank", pledge.id, context, grpc.StatusCode.UNAVAILABLE, "the connection broke")
+        self._respond(who, "bank", pledge.id, f"OK approved: {str(is_approved).lower()}")
+        return idl().ChargeResult(approved=is_approved)
+
+    def _show(self, who: str, request: Any, context: grpc.ServicerContext) -> Any:
+        event = self._admit(who, "screen", "Show", request)
+        with self._screen_lock:  # `show_calls` must have the order in which the screen has judged the calls.
+            is_accepted = self.screen.show(request)
+            self.show_calls.append(ShowCall(who, request.cents, request.token, is_accepted, event))
+        if not is_accepted:
+            reason = f"the screen has accepted the token {self.screen.token}"
+            self._refuse(who, "screen", "Show", context, grpc.StatusCode.FAILED_PRECONDITION, reason)
+        self._respond(who, "screen", "Show", "OK")
+        return idl().Shown()
+
+    def _admit(self, who: str, peer: str, method: str, request: Any) -> WireEvent:
+        """Record a call like a message in the wiretap, and wait here if the check holds it back."""
+        text = f"{method}({brief(request)})"
+        event = Called(who, "command", True, method, (text,), peer=peer, caption=Caption(method, text))
+        self.wire.admit(event)
+        return event
+
+    def _respond(self, who: str, peer: str, about: str, text: str) -> None:
+        caption = Caption(text.split()[0], text)
+        self.wire.shown.append(WireEvent(who, "other", False, "", (about,), peer=peer, caption=caption))
+
+    def _refuse(
+        self, who: str, peer: str, about: str, context: grpc.ServicerContext, code: grpc.StatusCode, reason: str
+    ) -> None:
+        if context.is_active():  # A caller whose deadline has passed receives no response.
+            self._respond(who, peer, about, f"{code.name} {reason}")
+        context.abort(code, reason)
+
+    # ---------------------------------------------------------------- the learner's processes
+
+    def route(self, url: str, who: str) -> str:
+        """Return the URL at which the process `who` reaches a server."""
+        return self.wire.relay(url, who)
+
+    def _settings_for(self, who: str) -> dict[str, str]:
+        # Each process has its own port for the bank and the screen, so that every call has a known sender.
+        server, address = outside.serve(functools.partial(self._charge, who), functools.partial(self._show, who))
+        self._open.callback(server.stop, None)
+        api_ports = ports.draw(1)
+        self._open.callback(ports.give_back, api_ports)
+        return {
+            "API_ADDRESS": f"127.0.0.1:{api_ports[0]}",
+            "BANK_ADDRESS": address,
+            "SCREEN_ADDRESS": address,
+            "LAB_REDIS_URL": self.route(self.redis.url, who),
+            "LAB_RABBITMQ_URL": self.route(self.queues.url, who),
+            "LAB_NATS_URL": self.route(self.nats.url, who),
+            "LEASE_S": str(LEASE_S),
+        }
+
+    def start(self, *names: str) -> None:
+        """Start those of these processes that are not running, and wait until they do. An API must also listen."""
+        missing = [who for who in names if who not in self.processes]
+        for who in missing:
+            self._launch(who)
+        for who in missing:
+            is_ready = self.waits(functools.partial(self._is_ready, who), PATIENCE_S)
+            if self.processes[who].heard("running"):
+                sentence = f"{who} did not listen on {self.settings[who]['API_ADDRESS']}, which is its API_ADDRESS"
+            else:
+                sentence = f"{who} did not get as far as calling run_telethon"
+            self.must(is_ready, misconception="", sentence=sentence, at=self.processes[who])
+
+    def _launch(self, who: str) -> None:
+        if who not in self.settings:
+            self.settings[who] = self._settings_for(who)
+        role = who.partition("-")[0]
+        self.processes[who] = self.launch(who, run_role, path=[idl().directory], role=role, env=self.settings[who])
+
+    def _is_ready(self, who: str) -> bool:
+        if not who.startswith("api"):
+            return bool(self.processes[who].heard("running"))
+        host, _, port = self.settings[who]["API_ADDRESS"].partition(":")
+        with socket.socket() as probe:
+            return probe.connect_ex((host, int(port))) == 0
+
+    def crash(self, who: str, why: str, held: Stop | None = None) -> None:
+        """Kill a process, and drop the message of it that `held` is holding back."""
+        if held and held.event.kind == "publish":
+            # A process that awaits no confirmation goes on, and may destroy its only other record of the work.
+            self.processes[who].may_crash = True
+            self.waits(lambda: self.processes[who].has_ended, NEXT_STEP_S)
+        self.kill(self.processes.pop(who), held, why)
+
+    def pause(self, who: str, why: str) -> None:
+        self.processes[who].may_crash = True  # Its timeouts expire meanwhile.
+        self.processes[who].pause(why)
+        self.paused.add(who)
+
+    def resume(self, who: str) -> None:
+        self.paused.remove(who)
+        self.processes[who].resume()
+
+    # ---------------------------------------------------------------- waiting
+
+    def waits(self, condition: Callable[[], T], limit_s: float = SOON_S) -> T:
+        """Poll `condition` until it is truthy or every running process has had `limit_s`, and return its last value.
+
+        `Stage.happens` cannot do this, because it watches one process, and a design that polls never falls silent.
+        """
+        began_s: dict[Child, float] = {}
+        for _ in self.run.polls(POLL_INTERVAL_S):
+            if value := condition():
+                return value
+            self._end_if_undecoded()
+            self._supervise()
+            awake = [child for who, child in self.processes.items() if who not in self.paused]
+            had_s = [child.usable_s - began_s.setdefault(child, child.usable_s) for child in awake]
+            if min(had_s, default=limit_s) < limit_s:
+                continue
+            # Only a wait of full length can fail an answer, and a slow server must not be the reason.
+            if limit_s < SOON_S or self._round_trip_s() < SLOW_SERVER_S:
+                break
+            began_s.clear()
+        return condition()
+
+    def idle(self, duration_s: float) -> None:
+        """Let every running process have this much time."""
+        self.waits(lambda: False, duration_s)
+
+    def _supervise(self) -> None:
+        """Restart each process that a fault has ended, and fail the answer if another one has ended."""
+        for who, child in list(self.processes.items()):
+            self._reject_if_flooding(child)
+            if not child.has_ended:
+                continue
+            if not child.may_crash:
+                child.wait(1)
+                raise ChildEnded(child, f"{who} to keep running")
+            child.kill()
+            self._launch(who)
+
+    def begin_repetition(self) -> None:
+        """Let a failing card show only what happens from now on, and not the repetitions that have passed."""
+        title, _ = self.run.scene.cases[-1]
+        self.run.scene.begin(title)

@@ -1,0 +1,77 @@
+"""Try a finished telethon with faults of its servers and its network, which earn no points.
+
+A process may exit when it loses a connection. It is then restarted, as a supervisor would do.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labsupport.checks.run import production_case
+from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS
+from labsupport.lessons.l21_telethon.checks.focus import SCREEN
+from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
+from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, ScreenAudit, other_than
+from labsupport.services import Proxy
+
+
+class ServerFaults(ScreenAudit):
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.networks: dict[str, list[Proxy]] = {}
+
+    def route(self, url: str, who: str) -> str:
+        # The proxy lies behind the wiretap, so that a card shows the messages that a partition swallows.
+        proxy = self.keep_open(Proxy(url))
+        self.networks.setdefault(who, []).append(proxy)
+        return super().route(proxy.url, who)
+
+    def _launch(self, who: str) -> None:
+        super()._launch(who)
+        self.processes[who].may_crash = True
+
+    @production_case("the leader and a worker are partitioned from the servers")
+    def partition(self) -> None:
+        self.story(SCREEN)
+        self.start("api-1", "worker-1", *REPORTERS)
+        self.raise_total(WITHOUT_FAULTS, by="")
+        leader = self.leader()
+        first = len(self.show_calls) - 1
+        proxies = [*self.networks[leader], *self.networks["worker-1"]]
+        self.wire.show(f"check: partitions {leader} and worker-1 from the servers, but not from the bank or the screen")
+        for proxy in proxies:
+            proxy.blackhole()
+        waiting = self.new_pledge()
+        self.make(waiting)
+        self.must_show_total(f"while {leader} was partitioned", by=other_than(leader), at="check: partitions")
+        self.wire.show("check: heals the partition")
+        for proxy in proxies:
+            proxy.heal()
+        self.must_settle(waiting, "after the partition had healed")
+        self.must_announce(waiting, "after the partition had healed")
+        self.follow(SCREEN)
+        self.must_have_one_caller("after the partition had healed")
+        self.must_show_total("after the partition had healed")
+        self.must_not_have_fallen(first, leader, "after the partition had healed")
+
+    @production_case("all three servers restart while a pledge is pending")
+    def servers_restart(self) -> None:
+        self.start("api-1", "worker-1", *REPORTERS)
+        pledge = self.follow_new_pledge()
+        self.bank_fault = lambda request: "down"
+        self.make(pledge)
+        self.waits(lambda: self.has_reached_bank(pledge))
+        self.idle(NEXT_STEP_S)
+        self.wire.show("check: restarts Redis, NATS and RabbitMQ")
+        self.redis.nodes[0].restart()
+        self.nats.nodes[0].restart()
+        with self.queues.down():
+            self.subscribe()  # The first subscriber may take seconds to reconnect.
+        self.bank_fault = lambda request: ""
+
+        when = "after the servers had restarted"
+        self.waits(lambda: self.is_charged(pledge))  # A client library may take a few seconds to reconnect.
+        self.waits(lambda: self._is_ready("api-1"))  # It may have exited, and been restarted.
+        self.must_settle(pledge, when)
+        self.must_announce(pledge, when)
+        self.raise_total(when, by="")

@@ -1,0 +1,147 @@
+"""Check milestone 21.5: one elected reporter shows the right total, which never falls."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Hashable
+
+from labsupport.checks.run import situation
+from labsupport.lessons.l21_telethon.checks.api import preload as preload
+from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Interruption
+from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
+from labsupport.lessons.l21_telethon.checks.fault_points import LeaderSteps
+from labsupport.lessons.l21_telethon.checks.focus import SCREEN
+from labsupport.lessons.l21_telethon.checks.processes import LEASE_S
+from labsupport.lessons.l21_telethon.checks.production import ServerFaults
+from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, STEADY_S, ScreenAudit, other_than
+from labsupport.observe.wiretap import Stop
+
+EXPIRY_S = 1.2 * LEASE_S  # The lease of a killed reporter has ended after this time.
+REDELIVERY_S = 2 * LEASE_S  # A design whose claims expire has resumed an interrupted job after this time.
+
+
+class Reporting(ScreenAudit):
+    passed = "one reporter at a time showed the right total, which never fell"
+    further = (ServerFaults,)
+
+    def before_each(self) -> None:
+        self.story(SCREEN)
+        self.start("api-1", "worker-1")
+
+    @situation("pledges are paid and declined, before and after the reporter starts", requirement=1)
+    def total(self) -> None:
+        for pledge in (self.new_pledge(), self.new_pledge(donor=BAD_CARD)):
+            self.make(pledge)
+            self.must_settle(pledge, WITHOUT_FAULTS)
+        self.follow(SCREEN)
+        self.start("reporter-1")
+        self.must_show_total("after two pledges, of which one was declined")
+
+        # The pledge repeats the amount of the first one, and the bank is down for it at first.
+        pledge = self.new_pledge(cents=self.bank.total)
+        self.bank_fault = lambda request: "down"
+        self.make(pledge)
+        self.must_show_total(f"while {pledge.id} was still pending")
+        self.bank_fault = lambda request: ""
+        self.must_settle(pledge, "after the bank had been down")
+        self.follow(SCREEN)
+        self.must_show_total(f"after {pledge.id} was paid")
+
+    @situation("the total stays the same", requirement=2)
+    def unchanged(self) -> None:
+        self.start("reporter-1")
+        for _ in range(2):
+            has_called = self.waits(functools.partial(self._has_more_calls, len(self.show_calls)), STEADY_S)
+            sentence = "reporter-1 did not call Show for two leases, in which the total did not change"
+            self.must(has_called, misconception="", sentence=sentence)
+
+    def _has_more_calls(self, count: int) -> bool:
+        return len(self.show_calls) > count
+
+    @situation("the worker is killed at each step", requirement=3)
+    def worker_killed(self) -> None:
+        self.start("reporter-1")
+        interruptions: list[Interruption] = []
+        for interruption in self.kill_worker_at_each_step(self.is_charged):
+            interruptions.append(interruption)
+            self.must_settle(interruption.pledge, interruption.after_kill, interruption)
+            self.waits(lambda: (self.screen.cents or 0) >= self.bank.total)
+            self._must_not_count_twice(interruptions)
+            if self.screen.cents != self.bank.total:
+                self.must_show_total(interruption.after_kill, at=interruption.last_step)
+        # A job that is delivered again after its claim has expired can still add its amount a second time.
+        self.waits(lambda: (self.screen.cents or 0) > self.bank.total, REDELIVERY_S)
+        self._must_not_count_twice(interruptions)
+        self.must_show_total("after the worker's crashes")
+
+    def _must_not_count_twice(self, interruptions: list[Interruption]) -> None:
+        shown = self.screen.cents or 0
+        for interruption in interruptions:
+            pledge = interruption.pledge
+            if shown - self.bank.total == pledge.cents:
+                self.follow(pledge.id)
+                self.must(
+                    False,
+                    misconception="counted_twice",
+                    sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {interruption.after_kill}",
+                    expected=f"a total of {self.bank.total}",
+                    got=f"a total of {shown}",
+                    at=interruption.last_step,
+                )
+
+    @situation("a second reporter starts, and nothing fails", requirement=4)
+    def one_leader(self) -> None:
+        self.start(*REPORTERS)
+        self.must_have_one_caller(WITHOUT_FAULTS)
+
+    @situation("the leader is killed, and then its successor", requirement=5)
+    def takeover(self) -> None:
+        for _ in REPORTERS:
+            self.begin_repetition()
+            self.start(*REPORTERS)
+            self.must_show_total(WITHOUT_FAULTS)
+            leader = self.leader()
+            self.crash(leader, "it stays down")
+            self.raise_total(f"after {leader} was killed", by=other_than(leader), at="check: kills")
+
+    @situation("the leader is paused at each step, and resumes with an old total", requirement=6)
+    def paused_leader(self) -> None:
+        tried: set[Hashable] = set()
+        has_held_show = False
+        while not has_held_show:
+            self.begin_repetition()
+            self.start(*REPORTERS)
+            self.must_show_total(WITHOUT_FAULTS)
+            held = self.wire.stop_at(LeaderSteps(self.leader, tried))
+            has_called = self.waits(lambda: held.reached)  # noqa: B023
+            self.must(has_called, misconception="", sentence="the leader stopped calling Show")
+            has_held_show = held.event.name == "Show"
+            self._pause_leader(held, kills_successor=not has_held_show)
+
+    def _pause_leader(self, held: Stop, *, kills_successor: bool) -> None:
+        """Pause the leader while its successor shows a higher total, and then let it go on with what it has read.
+
+        Without its successor, the former leader can win the lease again, which is the harder test for a total that it
+        read before the pause. With its successor, it must step down.
+        """
+        leader = held.event.who
+        successor = other_than(leader)
+        first = len(self.show_calls) - 1
+        self.pause(leader, "its lease will expire")
+        self.raise_total(f"while {leader} was paused", by=successor, at="check: pauses")
+        if kills_successor:
+            self.crash(successor, "its lease will expire too")
+            self.idle(EXPIRY_S)
+        calls_before = len(self.show_calls)
+        held.release()
+        self.resume(leader)
+
+        when = f"after {leader} resumed"
+        self.waits(lambda: any(call.who == leader for call in self.show_calls[calls_before:]), LEASE_S)
+        self.must_not_have_fallen(first, leader, when)
+        if kills_successor:
+            self.must_show_total(f"{when} and {successor} was killed", by=leader, at="check: resumes")
+        else:
+            self.must_have_one_caller(when)
+            self.must_show_total(when)
+        self.must_not_have_fallen(first, leader, when)

@@ -1,0 +1,14 @@
+"""A later pledge replaces an earlier one."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/21/base/outbox.py",
+    (
+        "        stored = self.store.eval(ACCEPT, 0, request.id, wanted)\n",
+        """        self.store.hset('pledges', request.id, wanted)
+        stored = self.store.hget('pledges', request.id)
+""",
+    ),
+)

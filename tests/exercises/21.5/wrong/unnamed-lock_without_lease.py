@@ -1,0 +1,12 @@
+"""The leader's key never expires."""
+
+from tests.lessons.edited_solution import edited_answer
+
+edited_answer(
+    globals(),
+    "exercises/21/base/outbox.py",
+    (
+        "store.eval(CAMPAIGN, 0, me, int(lease_s * 1000))",
+        "(store.set('leader', me, nx=True) or store.get('leader') == me) and 1",
+    ),
+)
