@@ -58,6 +58,33 @@ REMOVALS = {
             "message.write_id not in self.timestamps": "True",
         },
     },
+    "21.1": {2: {"request.cents <= 0": "False"}, 3: {"stored != wanted": "False"}},
+    "21.2": {
+        2: {"self.store = open_store(env)": "self.store = open_store(env); self.store.flushdb()"},
+        3: {
+            "self.store.eval(ACCEPT, 0, request.id, wanted)": "self.store.hget('pledges', request.id) or "
+            "(self.store.hset('pledges', request.id, wanted), wanted)[1]"
+        },
+    },
+    "21.3": {
+        2: {", idempotency_key=pledge.id": ""},
+        3: {"channel.confirm_delivery()": "pass"},
+        4: {
+            "redis.call('SADD', 'outbox', ARGV[1])": "return 1",
+            "        if stored != wanted:": "        if stored == 1:\n"
+            "            self.store.sadd('outbox', request.id)\n        elif stored != wanted:",
+        },
+        5: {"channel.basic_qos(prefetch_count=1)": "pass", ', timeout=float(env["LEASE_S"]))': ")"},
+    },
+    "21.4": {2: {"if approved:": "if True:"}, 3: {"        await connection.flush()\n": ""}},
+    "21.5": {
+        2: {
+            "    if approved:": "    store.incrby('total', pledge.cents * approved)\n    if approved:",
+            'sum(map(int, store.hvals("raised")))': "int(store.get('total') or 0)",
+        },
+        3: {"store.eval(CAMPAIGN, 0, me, int(lease_s * 1000))": "1"},
+        4: {"token=token": "token=1"},
+    },
 }
 # A learner who has written only the first part of an exercise still has the starter's version of these definitions.
 STUBS = {

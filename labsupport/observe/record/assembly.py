@@ -222,7 +222,7 @@ def _is_work(event: CaseEvent) -> bool:
 def _between(scene: Scene, activities: Mapping[Child, Activity], began_at: float, ended_at: float) -> list[_Found]:
     """Return the events of a period, in order."""
     own = [_Found(event, one) for one in activities.values() for event in one.events]
-    found = [one for one in own if began_at <= one.event.at_s <= ended_at]
+    found = [one for one in own if began_at <= one.event.at_s <= ended_at and not scene.is_distraction(one.event)]
     found += _messages(scene, activities, began_at, ended_at)
     for event, owner, _ in found:
         if owner and not event.place:

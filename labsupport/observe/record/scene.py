@@ -5,9 +5,11 @@ from __future__ import annotations
 import dataclasses
 import math
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
+    from labsupport.node.case_record import CaseEvent
     from labsupport.observe.child import Child
     from labsupport.observe.child.failures import EndedProcess
     from labsupport.observe.child.reports import Frame
@@ -49,6 +51,7 @@ class Scene:
         inputs: The inputs that were generated for the last case, by name.
         ended_earlier: The processes that had already ended when the last case began.
         expired_wait: The last wait, if it timed out and the check has not gone on to another step.
+        is_distraction: Returns whether to leave out a step of the learner's code, in a check with many busy processes.
     """
 
     children: list[Child] | None = None
@@ -61,6 +64,7 @@ class Scene:
     inputs: dict[str, str] = dataclasses.field(default_factory=dict)
     ended_earlier: list[Child] = dataclasses.field(default_factory=list)
     expired_wait: Wait | None = None
+    is_distraction: Callable[[CaseEvent], bool] = lambda event: False
 
     def begin(self, title: str) -> None:
         """Note that a test case begins now."""

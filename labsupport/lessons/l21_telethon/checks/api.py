@@ -8,7 +8,6 @@ from grpc import StatusCode
 
 from labsupport.checks.run import Cited, Named, situation
 from labsupport.lessons.l21_telethon.checks.audit import Audit, Interruption
-from labsupport.lessons.l21_telethon.checks.donors import RESPONSE
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S
 from labsupport.lessons.l21_telethon.outside import PENDING, Reply, brief, idl
 
@@ -39,7 +38,7 @@ class ApiAudit(Audit):
             sentence=sentence,
             expected=f"OK {brief(expected)}",
             got=reply,
-            at=RESPONSE,
+            at=self.responder,
             requirement=requirement,
         )
 

@@ -10,7 +10,7 @@ from typing import Any
 from google.protobuf.message import DecodeError
 
 from labsupport.lessons.l21_telethon.checks import focus
-from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD, RESPONSE, Donors
+from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD, Donors
 from labsupport.lessons.l21_telethon.checks.fault_points import PledgeSteps
 from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
 from labsupport.lessons.l21_telethon.outside import DECLINED, PAID, PAID_SUBJECT, STATE_NAMES, Reply, brief, idl
@@ -61,7 +61,7 @@ class Audit(Donors):
     ) -> Interruption | None:
         self.begin_repetition()
         pledge = self.follow_new_pledge()
-        steps = PledgeSteps(who, pledge.id, self.pledge_ids(), list(self.wire.events), tried)
+        steps = PledgeSteps(who, pledge.id, list(self.pledges), list(self.wire.events), tried)
         held = self.wire.stop_at(steps)
         call = self.begin_call("Make", pledge)
         has_progressed = self.waits(lambda: held.reached or (is_done(pledge) if is_done else call.done()))
@@ -79,6 +79,7 @@ class Audit(Donors):
 
     def kill_worker_at_each_step(self, is_done: Callable[[Any], object]) -> Iterator[Interruption]:
         """Yield each repetition of a sweep of worker-1, once that process has been killed and started again."""
+        self.bystanders = ("api",)
         for interruption in self.each_step("worker-1", is_done):
             self.reply_to(interruption.call, "Make")
             self.crash("worker-1", "it is restarted at once", interruption.held)
@@ -95,7 +96,8 @@ class Audit(Donors):
 
     def must_settle(self, pledge: Any, when: str, interruption: Interruption | None = None) -> None:
         """Require that the bank decides a known pledge soon, charges it at most once, and that `Get` says so."""
-        self.follow(pledge.id)
+        if pledge.id not in self.about:
+            self.follow(pledge.id)
         state = DECLINED if pledge.donor == BAD_CARD else PAID
         is_decided = self.has_reached_bank if state == DECLINED else self.is_charged
         if not self.waits(lambda: is_decided(pledge) or self._shares_key(pledge)):
@@ -111,27 +113,20 @@ class Audit(Donors):
         self.must_not_claim_result(pledge, reply, when)
         expected = idl().Status(pledge=pledge, state=state)
         if reply.status != expected:
+            self.bystanders = ()  # The API may look for the result in another place than the worker has stored it.
             sentence = f"reached the bank, but Get never returned it as {STATE_NAMES[state]} {when}"
             self._reject_unfinished(pledge, sentence, brief(expected), str(reply), interruption)
 
     def must_not_claim_result(self, pledge: Any, reply: Reply, when: str) -> None:
         state = reply.status.state if reply.status else None
-        self.must(
-            state != DECLINED or (pledge.donor == BAD_CARD and self.has_reached_bank(pledge)),
-            misconception=self._if_listed("false_decline"),
-            sentence=f"{pledge.id} became DECLINED {when}, but the bank has not declined it",
-            expected="PENDING until the bank has decided",
-            got="DECLINED",
-            at=RESPONSE,
-        )
-        self.must(
-            state != PAID or self.is_charged(pledge),
-            misconception="",
-            sentence=f"{pledge.id} became PAID {when}, but the bank has taken no money for it",
-            expected="PAID only after the bank has approved it",
-            got="PAID",
-            at=RESPONSE,
-        )
+        bank_calls = [event for event in self.events if event.name == "Charge" and event.concerns([pledge.id])]
+        cause = bank_calls[-1] if bank_calls else None
+        if state == DECLINED and not (pledge.donor == BAD_CARD and self.has_reached_bank(pledge)):
+            sentence = f"{pledge.id} became DECLINED {when}, but the bank has not declined it"
+            self._reject_about([pledge.id], sentence, "false_decline", at=cause)
+        if state == PAID and not self.is_charged(pledge):
+            sentence = f"{pledge.id} became PAID {when}, but the bank has taken no money for it"
+            self._reject_about([pledge.id], sentence, at=cause)
 
     def _shares_key(self, pledge: Any) -> str:
         """Return the ID of another pledge that has used an idempotency key of this one, if there is any."""
@@ -145,12 +140,14 @@ class Audit(Donors):
         for who, request in list(self.bank_calls):
             pledge = request.pledge
             if not who.startswith("worker"):
+                self.bystanders = ()
                 self._reject_about([pledge.id], f"{who} called the bank, which only a worker may do", at="Charge(")
             if pledge != self.pledges.get(pledge.id):
                 sentence = f"the bank was asked to charge ({brief(pledge)}), which is not a pledge that was accepted"
                 self._reject_about([pledge.id], sentence, at=f"Charge({brief(request)}")
             if other_id := self._shares_key(pledge):
                 sentence = f"{pledge.id} and {other_id} used the same idempotency key, so the bank decided only one"
+                self.bystanders = ("api",)
                 self._reject_about([pledge.id, other_id], sentence, "shared_key", at="Charge(")
             keys = [charge.idempotency_key for charge in self.bank.charges_for(pledge.id)]
             if len(keys) > 1:
@@ -179,7 +176,7 @@ class Audit(Donors):
                     misconception="",
                     sentence=f"a message on {PAID_SUBJECT} is not a serialized Pledge that a donor has made",
                     expected="the bytes of pledge.SerializeToString(), with the ID, the donor and the amount",
-                    got=repr(payload[:100]),
+                    got=payload[:100].decode(errors="backslashreplace"),
                     at=PAID_SUBJECT,
                 )
             elif pledge.id not in charged:

@@ -9,17 +9,18 @@ from typing import Any
 
 from grpc import StatusCode
 
+from labsupport.checks.answer import Answer
 from labsupport.checks.rpc import beside
-from labsupport.checks.run import Cited, Named
+from labsupport.checks.run import Cited, Named, Run
 from labsupport.lessons.l21_telethon.checks import focus
 from labsupport.lessons.l21_telethon.checks.processes import Processes
 from labsupport.lessons.l21_telethon.outside import Reply, brief, call_api, idl
+from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.wiretap import Caption, WireEvent
 
 DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
 BAD_CARD = "Mallory"
 RETRY_INTERVAL_S = 0.1
-RESPONSE = "-> donor"  # A verdict finds the API's last response by these words.
 
 
 class Donors(Processes):
@@ -27,18 +28,33 @@ class Donors(Processes):
 
     Attributes:
         pledges: Each pledge by its ID, as the telethon must know it if it knows that ID at all.
+        bystanders: The roles that a failure of the current test case cannot be due to, and that its card leaves out.
     """
 
-    def __init__(self, *arguments: Any) -> None:
-        super().__init__(*arguments)
+    def __init__(self, answer: Answer, run: Run) -> None:
+        super().__init__(answer, run)
         self.pledges: dict[str, Any] = {}
+        self.bystanders: tuple[str, ...] = ()
+        self._last_called = "api-1"
 
     def begin(self) -> None:
         super().begin()
         self.bank.bad_cards.add(BAD_CARD)
 
-    def pledge_ids(self) -> list[str]:
-        return list(self.pledges)
+    def __exit__(self, *error: Any) -> None:
+        super().__exit__(*error)
+        if error[1] is None and not self.run.once:  # A pass has no card.
+            return
+        bystanders = ("api", "worker", "donor") if focus.SCREEN in self.about else ("reporter", *self.bystanders)
+        has_ended = isinstance(error[1], ChildEnded)  # Any process can be the one that has ended.
+        shown = focus.Focus(self.about, list(self.pledges), () if has_ended else bystanders)
+        self.wire.shown[:] = shown.messages(self.wire.shown)
+        self.run.scene.is_distraction = shown.is_distraction
+
+    @property
+    def responder(self) -> Child:
+        """Return the API process of the latest call. A verdict that names it opens at the end of that call."""
+        return self.processes[self._last_called]
 
     def new_pledge(self, **fields: Any) -> Any:
         """Return a pledge with a new ID and random values, except for `fields`."""
@@ -62,15 +78,15 @@ class Donors(Processes):
         """Start a call of "Make" or "Get". It has no deadline, because it ends with the process at the latest."""
 
         def show(caption: Caption, *, is_response: bool) -> None:
-            self.wire.shown.append(
-                WireEvent(who, "other", is_response, "", (request.id,), peer="donor", caption=caption)
-            )
+            event = WireEvent("donor", "other", not is_response, "", (request.id,), peer=who, caption=caption)
+            self.wire.shown.append(event)
 
         def call() -> Reply:
             reply = call_api(self.settings[who]["API_ADDRESS"], method, request, timeout_s=None)
             show(Caption(reply.code.name, str(reply)), is_response=True)
             return reply
 
+        self._last_called = who
         show(Caption(method, f"{method}({brief(request)})"), is_response=False)
         return beside(call)
 
@@ -99,7 +115,7 @@ class Donors(Processes):
             sentence=sentence,
             expected=code.name,
             got=reply,
-            at=RESPONSE,
+            at=self.responder,
             requirement=requirement,
         )
 
@@ -121,6 +137,6 @@ class Donors(Processes):
 
         self.waits(has_final_reply)
         for index in range(first, last):
-            if self.wire.shown[index].who == "api-1":
+            if self.wire.shown[index].who in ("api-1", "donor"):
                 self.wire.shown[index] = focus.as_routine(self.wire.shown[index])
         return self.reply_to(pending, method)

@@ -1,8 +1,4 @@
-"""Fold the messages of a failing test case that do not help to explain it.
-
-A telethon's processes poll, and they work on other pledges. A card shows the messages that name the failing pledge,
-their neighbors on the same connection, such as MULTI and EXEC, and the first message of each kind, such as one poll.
-"""
+"""Choose what the card of a failing test case shows, among the steps of processes that poll and have other work."""
 
 from __future__ import annotations
 
@@ -10,6 +6,7 @@ import collections
 import dataclasses
 from collections.abc import Hashable, Sequence
 
+from labsupport.node.case_record import CaseEvent, EventKind
 from labsupport.observe.wiretap import Caption, WireEvent
 
 SCREEN = "Show"  # A story about this is about the reporters.
@@ -21,27 +18,50 @@ def names(event: WireEvent, texts: Sequence[str]) -> bool:
     return event.concerns(texts) or any(text in event.text for text in texts)
 
 
-def folded(events: Sequence[WireEvent], about: Sequence[str], pledge_ids: Sequence[str]) -> list[WireEvent]:
-    """Return `events`, with each message marked as routine unless it belongs to the story `about` these strings."""
-    if not about:
-        return list(events)
-    other_ids = [pledge_id for pledge_id in pledge_ids if pledge_id not in about]
-    named = [index for index, event in enumerate(events) if event.kind != "note" and names(event, about)]
-    context = _neighbors(events, set(named)) | _first_of_each_kind(events, start=min(named, default=0))
-
-    def belongs(index: int, event: WireEvent) -> bool:
-        if event.who.startswith("reporter"):
-            return SCREEN in about
-        return names(event, about) or (index in context and not names(event, other_ids))
-
-    return [
-        event if event.kind == "note" or belongs(index, event) else as_routine(event)
-        for index, event in enumerate(events)
-    ]
-
-
 def as_routine(event: WireEvent) -> WireEvent:
+    """Return a message that a card folds."""
     return dataclasses.replace(event, caption=lambda: Caption(event.label, event.text, is_routine=True))
+
+
+class Focus:
+    """The part of a run that concerns the failure. Exceptions and printed output always belong to it.
+
+    Args:
+        about: The IDs of the failing pledges, or `SCREEN`. Without any, everything is shown.
+        pledge_ids: The IDs of all pledges.
+        bystanders: The roles that have no part in the failure.
+    """
+
+    def __init__(self, about: Sequence[str], pledge_ids: Sequence[str], bystanders: tuple[str, ...]) -> None:
+        self._about = about
+        self._other_ids = [pledge_id for pledge_id in pledge_ids if about and pledge_id not in about]
+        self._bystanders = bystanders
+
+    def is_distraction(self, step: CaseEvent) -> bool:
+        """Return whether to leave out a line or a return of the learner's code."""
+        if step.kind not in (EventKind.LINE, EventKind.RETURN):
+            return False
+        returns_other_pledge = step.kind is EventKind.RETURN and any(one in step.text for one in self._other_ids)
+        return returns_other_pledge or step.process.startswith(self._bystanders)
+
+    def messages(self, events: Sequence[WireEvent]) -> list[WireEvent]:
+        """Return the events without the bystanders' messages, and without those about other pledges.
+
+        A message that names no pledge is folded, unless it is the neighbor of one that names a failing pledge, as MULTI
+        and EXEC are, or the first of its kind, such as one poll.
+        """
+        events = [event for event in events if not event.who.startswith(self._bystanders)]
+        if not self._about or SCREEN in self._about:
+            return events
+        named = {index for index, event in enumerate(events) if names(event, self._about)}
+        context = _neighbors(events, named) | _first_of_each_kind(events, start=min(named, default=0))
+        shown = []
+        for index, event in enumerate(events):
+            if index not in named and names(event, self._other_ids):
+                continue
+            belongs = index in named or index in context or event.kind == "note"
+            shown.append(event if belongs else as_routine(event))
+        return shown
 
 
 def _neighbors(events: Sequence[WireEvent], named: set[int]) -> set[int]:

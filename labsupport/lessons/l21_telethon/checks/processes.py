@@ -11,11 +11,12 @@ from typing import Any, Literal, NamedTuple, TypeVar
 
 import grpc
 
+from labsupport.checks.answer import Answer
 from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.rpc import Called
+from labsupport.checks.run import Run
 from labsupport.checks.stage import PATIENCE_S, SLOW_SERVER_S, Stage
 from labsupport.lessons.l21_telethon import outside
-from labsupport.lessons.l21_telethon.checks import focus
 from labsupport.lessons.l21_telethon.outside import brief, idl
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.wiretap import Caption, Stop, WireEvent
@@ -62,11 +63,14 @@ class Processes(Stage):
         bank_calls: The caller and the request of each call that has reached the bank.
     """
 
+    def __init__(self, answer: Answer, run: Run) -> None:
+        super().__init__(answer, run)
+        self.processes: dict[str, Child] = {}
+
     def begin(self) -> None:
         self.redis = self.keep_open(self.run.lend(Redis))
         self.nats = self.keep_open(self.run.lend(Nats))
         self.queues = self.keep_open(Queues.of(self.run))
-        self.processes: dict[str, Child] = {}
         self.settings: dict[str, dict[str, str]] = {}
         self.paused: set[str] = set()
         self.bank = outside.Bank()
@@ -79,12 +83,9 @@ class Processes(Stage):
         self.subscribe()
 
     def __exit__(self, *error: Any) -> None:
+        for child in self.processes.values():
+            child.kill()  # Otherwise it would report that the servers have stopped.
         super().__exit__(*error)
-        self.wire.shown[:] = focus.folded(self.wire.shown, self.about, self.pledge_ids())
-
-    def pledge_ids(self) -> list[str]:
-        """Return the IDs of all pledges so far."""
-        return []
 
     def round_trip(self) -> None:
         self.queues.round_trip()
@@ -109,7 +110,7 @@ class Processes(Stage):
             self._refuse(who, "bank", pledge.id, context, grpc.StatusCode.UNAVAILABLE, "the bank is down")
         earlier_charges = len(self.bank.charges_for(pledge.id))
         is_approved = self.bank.charge(request)
-        if len(self.bank.charges_for(pledge.id)) > earlier_charges and pledge.id in self.about:
+        if len(self.bank.charges_for(pledge.id)) > earlier_charges:
             self.wire.show(f"check: the bank takes {pledge.cents} cents for {pledge.id}")
         if fault:
             self._refuse(who, "bank", pledge.id, context, grpc.StatusCode.UNAVAILABLE, "the connection broke")

@@ -5,9 +5,8 @@ A process may exit when it loses a connection. It is then restarted, as a superv
 
 from __future__ import annotations
 
-from typing import Any
-
-from labsupport.checks.run import production_case
+from labsupport.checks.answer import Answer
+from labsupport.checks.run import Run, production_case
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
 from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
@@ -16,8 +15,8 @@ from labsupport.services import Proxy
 
 
 class ServerFaults(ScreenAudit):
-    def __init__(self, *arguments: Any) -> None:
-        super().__init__(*arguments)
+    def __init__(self, answer: Answer, run: Run) -> None:
+        super().__init__(answer, run)
         self.networks: dict[str, list[Proxy]] = {}
 
     def route(self, url: str, who: str) -> str:

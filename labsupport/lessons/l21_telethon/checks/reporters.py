@@ -29,14 +29,15 @@ class ScreenAudit(Audit):
         return next((call.who for call in reversed(self.show_calls) if call.is_accepted), "")
 
     def must_show_total(self, when: str, by: str = "", at: Proof = None) -> None:
-        """Require that a new call of `Show`, by the reporter `by` if one is given, displays the bank's total soon."""
+        """Require that the screen soon displays the bank's total, after a new call of the reporter `by` if given."""
         first = len(self.show_calls)
 
         def new_calls() -> list[ShowCall]:
             return [call for call in self.show_calls[first:] if by in ("", call.who)]
 
         def is_shown() -> bool:
-            return any(call.is_accepted and call.cents == self.bank.total for call in new_calls())
+            has_called = not by or any(call.is_accepted for call in new_calls())
+            return has_called and self.screen.cents == self.bank.total
 
         if self.waits(is_shown):
             return

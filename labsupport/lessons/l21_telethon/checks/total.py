@@ -41,6 +41,7 @@ class Reporting(ScreenAudit):
         pledge = self.new_pledge(cents=self.bank.total)
         self.bank_fault = lambda request: "down"
         self.make(pledge)
+        self.waits(functools.partial(self._has_more_calls, len(self.show_calls) + 1), STEADY_S)
         self.must_show_total(f"while {pledge.id} was still pending")
         self.bank_fault = lambda request: ""
         self.must_settle(pledge, "after the bank had been down")
@@ -79,14 +80,16 @@ class Reporting(ScreenAudit):
         for interruption in interruptions:
             pledge = interruption.pledge
             if shown - self.bank.total == pledge.cents:
-                self.follow(pledge.id)
+                amount = str(pledge.cents)
+                self.follow(pledge.id, amount)
+                additions = [event for event in self.wire.events if "INCR" in event.name and amount in event.words]
                 self.must(
                     False,
                     misconception="counted_twice",
                     sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {interruption.after_kill}",
                     expected=f"a total of {self.bank.total}",
                     got=f"a total of {shown}",
-                    at=interruption.last_step,
+                    at=additions[0] if additions else interruption.last_step,
                 )
 
     @situation("a second reporter starts, and nothing fails", requirement=4)
@@ -97,9 +100,9 @@ class Reporting(ScreenAudit):
     @situation("the leader is killed, and then its successor", requirement=5)
     def takeover(self) -> None:
         for _ in REPORTERS:
-            self.begin_repetition()
             self.start(*REPORTERS)
             self.must_show_total(WITHOUT_FAULTS)
+            self.begin_repetition()
             leader = self.leader()
             self.crash(leader, "it stays down")
             self.raise_total(f"after {leader} was killed", by=other_than(leader), at="check: kills")
@@ -109,9 +112,9 @@ class Reporting(ScreenAudit):
         tried: set[Hashable] = set()
         has_held_show = False
         while not has_held_show:
-            self.begin_repetition()
             self.start(*REPORTERS)
             self.must_show_total(WITHOUT_FAULTS)
+            self.begin_repetition()
             held = self.wire.stop_at(LeaderSteps(self.leader, tried))
             has_called = self.waits(lambda: held.reached)  # noqa: B023
             self.must(has_called, misconception="", sentence="the leader stopped calling Show")

@@ -11,7 +11,7 @@ from labsupport.checks.run import situation
 from labsupport.lessons.l21_telethon.checks.api import altered
 from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Audit
-from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD, RESPONSE
+from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S, BankFault
 from labsupport.lessons.l21_telethon.outside import PAID, idl
 
@@ -40,6 +40,10 @@ class WorkAudit(Audit):
 
 class Charging(WorkAudit):
     passed = "every known pledge was settled, and none was charged twice"
+
+    def before_each(self) -> None:
+        self.story()
+        self.bystanders = ()
 
     @situation("pledges wait for a worker, and one is declined", requirement=1)
     def charged(self) -> None:
@@ -70,13 +74,14 @@ class Charging(WorkAudit):
             sentence=f"Make did not return the current status of {pledge.id}, which is paid",
             expected="PAID",
             got=reply,
-            at=RESPONSE,
+            at=self.responder,
         )
         self.idle(NEXT_STEP_S)
         self.must_settle(pledge, "when the donor repeated it")
 
     @situation("the bank loses a response", requirement=3)
     def lost_response(self) -> None:
+        self.bystanders = ("api",)
         self.start("api-1", "worker-1")
         pledge = self.follow_new_pledge()
         self.fail_in_turn(pledge, ["loses the response"])
@@ -85,6 +90,7 @@ class Charging(WorkAudit):
 
     @situation("the bank is down for three leases", requirement=3)
     def outage(self) -> None:
+        self.bystanders = ("api",)
         self.start("api-1", "worker-1")
         pledge = self.follow_new_pledge()
         self.fail_always(pledge, "down")
@@ -128,6 +134,7 @@ class Charging(WorkAudit):
 
     @situation("one of two workers is killed, and stays down", requirement=6)
     def worker_replaced(self) -> None:
+        self.bystanders = ("api",)
         self.start("api-1", "worker-1", "worker-2")
         self.idle(NEXT_STEP_S)  # Whatever a worker recovers at its start must not include this pledge.
         pledge = self.follow_new_pledge()
@@ -142,6 +149,7 @@ class Charging(WorkAudit):
 
     @situation("the charge for one pledge hangs, and two workers run", requirement=7)
     def hanging_charge(self) -> None:
+        self.bystanders = ("api",)
         self.start("api-1", "worker-1", "worker-2")
         stuck = self.follow_new_pledge()
         self.fail_always(stuck, "hangs")
@@ -151,7 +159,9 @@ class Charging(WorkAudit):
         for pledge in others:
             self.make(pledge)
         for pledge in others:
+            self.follow(pledge.id, stuck.id)
             self.must_settle(pledge, f"while every charge for {stuck.id} hung")
+        self.follow(stuck.id)
         self.recover_bank()
         self.must_settle(stuck, "after its charge had hung")
 
@@ -161,6 +171,7 @@ class Announcing(WorkAudit):
 
     def before_each(self) -> None:
         self.story()
+        self.bystanders = ("api",)
         self.start("api-1", "worker-1")
 
     @situation("two pledges are paid", requirement=1)
