@@ -52,6 +52,13 @@ REVOKE_FIRST_LEASE = {
     "token = create(": "leases.append(lease); token = create(",
     "revoke(url, lease)": "revoke(url, leases[0])",
 }
+WRONG_ERROR_CODE = """
+right = Pledges.Get
+def get(self, request, context):
+    if request.id not in self.statuses: context.abort(grpc.StatusCode.UNAVAILABLE, "no such pledge")
+    return right(self, request, context)
+Pledges.Get = get
+"""
 
 LOOK_ALIKES = [
     LookAlike("T.1", "returns_the_silent", "returned ['ann']", {"timeout]": "timeout] and ['ann']"}, is_quick=True),
@@ -173,4 +180,5 @@ LOOK_ALIKES = [
     LookAlike(
         "16.3", "requires_headers", "raised", {"carrier = {name": 'len(headers.get("traceparent")); carrier = {name'}
     ),
+    LookAlike("21.1", "no_error_code", "did not report that no pledge", WRONG_ERROR_CODE),
 ]

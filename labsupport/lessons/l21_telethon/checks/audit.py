@@ -37,7 +37,9 @@ class Interruption:
 
     @property
     def after_kill(self) -> str:
-        return f"after {self.held.event.who} was killed before its {self.held.event.label} arrived"
+        message = self.held.event
+        receiver = "the bank" if message.peer == "bank" else message.peer
+        return f"after {message.who} was killed before its {message.label} reached {receiver}"
 
 
 class Audit(Donors):
@@ -211,22 +213,33 @@ class Audit(Donors):
         held = interruption.held.event
         last_step = interruption.last_step
         killed_at = held.passage.ended_at or held.at
-        named = [event for event in self.events if event.concerns([interruption.pledge.id])]
-        by_workers = [event for event in named if event.who.startswith("worker") and event.at > killed_at]
+        later = [event for event in self.events if event.at > killed_at and event.who.startswith("worker")]
+        by_workers = [event for event in later if event.concerns([interruption.pledge.id])]
 
-        sent_meanwhile = [event for event in named if event.sent and held.at < event.at < killed_at]
-        has_gone_on = any(event.who == held.who for event in sent_meanwhile)
-        has_accepted = held.who.startswith("api") and interruption.call.result().status is not None
-        if held.kind == "publish" and (has_gone_on or has_accepted) and not by_workers:
-            return "unconfirmed_publish", held
         if last_step and last_step.kind == "ack" and not by_workers:
             return "early_ack", last_step
+        if self._went_on_unconfirmed(interruption, killed_at) and not by_workers:
+            return "unconfirmed_publish", held
         if last_step and last_step.sent and held.who.startswith("api") and not by_workers:
             return "dual_write", last_step
         acks = [event for event in by_workers if event.kind == "ack"]
         if acks and held.name not in {event.name for event in by_workers}:
             return "drops_redelivery", last_step or acks[-1]
         return "", last_step or held
+
+    def _went_on_unconfirmed(self, interruption: Interruption, killed_at: float) -> bool:
+        """Return whether the process has acted while its publish was held back, without requesting a confirmation."""
+        held = interruption.held.event
+        sent = [event for event in self.wire.events if event.who == held.who and event.sent]
+        if held.kind != "publish":
+            return False
+        if held.peer == "RabbitMQ":
+            has_requested = any(event.name in ("Confirm.Select", "Tx.Select") for event in sent)
+        else:
+            has_requested = bool(held.reply) or b"PING" in interruption.held.behind
+        has_acted = any(event.kind != "other" and held.at < event.at < killed_at for event in sent)
+        has_accepted = held.who.startswith("api") and interruption.call.result().status is not None
+        return not has_requested and (has_acted or has_accepted)
 
 
 def _parsed(payload: bytes) -> Any:

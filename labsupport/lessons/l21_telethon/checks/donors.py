@@ -136,7 +136,11 @@ class Donors(Processes):
             return False
 
         self.waits(has_final_reply)
-        for index in range(first, last):
+        self.fold_calls(first, last)
+        return self.reply_to(pending, method)
+
+    def fold_calls(self, first: int, end: int) -> None:
+        """Fold the donor's calls and the API's messages between two indexes of `wire.shown`."""
+        for index in range(first, end):
             if self.wire.shown[index].who in ("api-1", "donor"):
                 self.wire.shown[index] = focus.as_routine(self.wire.shown[index])
-        return self.reply_to(pending, method)

@@ -29,6 +29,9 @@ class ServerFaults(ScreenAudit):
         super()._launch(who)
         self.processes[who].may_crash = True
 
+    def before_each(self) -> None:
+        self.run.scene.expects_exceptions = True  # A lost connection is not the mistake.
+
     @production_case("the leader and a worker are partitioned from the servers")
     def partition(self) -> None:
         self.story(SCREEN)
@@ -56,8 +59,9 @@ class ServerFaults(ScreenAudit):
     @production_case("all three servers restart while a pledge is pending")
     def servers_restart(self) -> None:
         self.start("api-1", "worker-1", *REPORTERS)
+        self.bystanders = ("api",)
         pledge = self.follow_new_pledge()
-        self.bank_fault = lambda request: "down"
+        self.bank_fault = lambda request: "hangs"
         self.make(pledge)
         self.waits(lambda: self.has_reached_bank(pledge))
         self.idle(NEXT_STEP_S)

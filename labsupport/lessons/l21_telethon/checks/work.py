@@ -115,7 +115,10 @@ class Charging(WorkAudit):
             self.crash("api-1", "it is restarted at once, and the donor does not retry", interruption.held)
             self.start("api-1")
             self.idle(NEXT_STEP_S)  # A job may have been queued although the pledge was not stored.
-            replies = [self.reply_to(interruption.call, "Make"), self.get(pledge)]
+            replies = [self.reply_to(interruption.call, "Make")]
+            first = len(self.wire.shown)
+            replies.append(self.get(pledge))
+            self.fold_calls(first, len(self.wire.shown))  # A failure ends with another Get.
             if any(reply.code == StatusCode.OK for reply in replies) or self.has_reached_bank(pledge):
                 self.must_settle(pledge, interruption.after_kill, interruption)
             else:
