@@ -347,7 +347,10 @@ SHOW_THE_TOTAL = Exercise(
         ),
         "Fencing": StagePlan(
             "idea",
-            ["the leader is paused at each step, and resumes with an old total"],
+            [
+                "the leader is paused at each step, and resumes with an old total",
+                "a reporter is paused at each step of becoming the leader",
+            ],
             requirements=[6, 7],
             question="Your leader is paused after it has read the total. Which token does it send when it resumes, "
             "and which has the screen seen by then?",
@@ -370,7 +373,8 @@ SHOW_THE_TOTAL = Exercise(
         Requirement(5, "If the leader is killed, another reporter soon takes over."),
         Requirement(
             6,
-            "If the leader is paused, another reporter soon takes over. The former leader can lead again later.",
+            "Wherever a reporter is paused, another soon takes over. After it resumes, the screen still gets each new "
+            "total.",
         ),
         Requirement(
             7,
@@ -387,8 +391,8 @@ SHOW_THE_TOTAL = Exercise(
         "two_leaders": "Both reporters kept acting as the leader. Let them compete for one lease, and call `Show` only "
         "while a reporter holds it. The leader must keep the lease between its calls, and stop when it has lost it.",
         "token_too_low": "Your reporter kept sending a lower token than one that the screen had already accepted, so "
-        "the screen stayed frozen. Each time a reporter becomes the leader, it needs a token from a source that all "
-        "reporters share, and that only increases.",
+        "the screen stayed frozen. Each new leader needs the greatest token so far. Take it from a counter that all "
+        "reporters share, in the same atomic step as the lease.",
         "same_token": "The former leader sent its old total with the same token as its successor, so the screen could "
         "not tell that it was outdated. Give each new leader a greater token, and let a reporter use only the token "
         "that it obtained before it read the total.",

@@ -8,6 +8,7 @@ its name and its rank among the steps of that name, and each repetition holds ba
 from __future__ import annotations
 
 import collections
+import itertools
 from collections.abc import Callable, Hashable, Iterable, Sequence
 
 from labsupport.observe.wiretap import WireEvent
@@ -16,6 +17,7 @@ from labsupport.observe.wiretap import WireEvent
 # the pledge. That still reaches the steps of a design that encodes its IDs.
 MAX_UNNAMED_STEPS = 3
 MAX_REPLIES_OF_A_NAME = 2  # A reporter may read each pledge by itself, and all those reads are alike.
+HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")  # redis-py sends these on each new connection.
 
 
 def _content(event: WireEvent) -> Hashable:
@@ -73,21 +75,40 @@ class PledgeSteps:
         return True
 
 
-class LeaderSteps:
-    """The predicate for a breakpoint at the first untried reply to the leader between two of its calls of `Show`.
-
-    If all of them have been tried, it matches the second call itself.
+class _ReporterSteps:
+    """The base of the predicates for a breakpoint at the first untried reply to a reporter.
 
     Args:
-        leader: Returns the reporter whose total is on the screen.
         tried: The fault points of the earlier repetitions. The one that matches is added.
     """
 
-    def __init__(self, leader: Callable[[], str], tried: set[Hashable]) -> None:
-        self._leader = leader
+    def __init__(self, tried: set[Hashable]) -> None:
         self._tried = tried
+        self._counts = collections.Counter[Hashable]()
+
+    def _is_untried_reply(self, event: WireEvent) -> bool:
+        if event.sent or event.kind == "other" or event.name in HANDSHAKE:
+            return False
+        self._counts[event.kind, event.name] += 1
+        rank = self._counts[event.kind, event.name]
+        point = (event.kind, event.name, rank)
+        if point in self._tried or rank > MAX_REPLIES_OF_A_NAME:
+            return False
+        self._tried.add(point)
+        return True
+
+
+class LeaderSteps(_ReporterSteps):
+    """Matches an untried reply to the leader between two of its calls of `Show`, or else the second call itself.
+
+    Args:
+        leader: Returns the reporter whose total is on the screen.
+    """
+
+    def __init__(self, leader: Callable[[], str], tried: set[Hashable]) -> None:
+        super().__init__(tried)
+        self._leader = leader
         self._last_caller = ""
-        self._counts = collections.Counter[str]()
 
     def __call__(self, event: WireEvent) -> bool:
         if event.who != self._leader():
@@ -96,11 +117,23 @@ class LeaderSteps:
             is_second_call = event.who == self._last_caller
             self._last_caller = event.who
             return is_second_call
-        if event.who != self._last_caller or event.sent or event.kind == "other":
+        return event.who == self._last_caller and self._is_untried_reply(event)
+
+
+class CandidateSteps(_ReporterSteps):
+    """Matches an untried reply to the new reporter `who` before its first call of `Show`, or else that call itself.
+
+    The reply that precedes its last call of `Show` in `history` is skipped, because `LeaderSteps` has tried it.
+    """
+
+    def __init__(self, who: str, history: Iterable[WireEvent], tried: set[Hashable]) -> None:
+        super().__init__(tried)
+        self._who = who
+        own = [event for event in history if event.who == who and event.kind != "other"]
+        before_show = [event for event, following in itertools.pairwise(own) if following.name == "Show"]
+        self._read_of_total = _content(before_show[-1]) if before_show else None
+
+    def __call__(self, event: WireEvent) -> bool:
+        if event.who != self._who:
             return False
-        self._counts[event.name] += 1
-        point = (event.name, self._counts[event.name])
-        if point in self._tried or self._counts[event.name] > MAX_REPLIES_OF_A_NAME:
-            return False
-        self._tried.add(point)
-        return True
+        return event.name == "Show" or (_content(event) != self._read_of_total and self._is_untried_reply(event))

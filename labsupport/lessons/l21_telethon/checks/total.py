@@ -9,7 +9,7 @@ from labsupport.checks.run import situation
 from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Interruption
 from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
-from labsupport.lessons.l21_telethon.checks.fault_points import LeaderSteps
+from labsupport.lessons.l21_telethon.checks.fault_points import CandidateSteps, LeaderSteps
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S
 from labsupport.lessons.l21_telethon.checks.production import ServerFaults
@@ -135,16 +135,48 @@ class Reporting(ScreenAudit):
         if kills_successor:
             self.crash(successor, "its lease will expire too")
             self.idle(EXPIRY_S)
-        calls_before = len(self.show_calls)
-        held.release()
-        self.resume(leader)
-
-        when = f"after {leader} resumed"
-        self.waits(lambda: any(call.who == leader for call in self.show_calls[calls_before:]), LEASE_S)
-        self.must_not_have_fallen(first, leader, when)
+        when = self._resume(held, first)
         if kills_successor:
             self.must_show_total(f"{when} and {successor} was killed", by=leader, at="check: resumes")
         else:
             self.must_have_one_caller(when)
             self.must_show_total(when)
         self.must_not_have_fallen(first, leader, when)
+
+    def _resume(self, held: Stop, first: int) -> str:
+        """Let a paused reporter go on, which must not lower the total. Return the words for this moment."""
+        reporter = held.event.who
+        calls_before = len(self.show_calls)
+        held.release()
+        self.resume(reporter)
+        when = f"after {reporter} resumed"
+        self.waits(lambda: any(call.who == reporter for call in self.show_calls[calls_before:]), LEASE_S)
+        self.must_not_have_fallen(first, reporter, when)
+        return when
+
+    @situation("a reporter is paused at each step of becoming the leader", requirement=6)
+    def paused_candidate(self) -> None:
+        candidate, rival = REPORTERS
+        tried: set[Hashable] = set()
+        while (held := self._hold_lone_candidate(candidate, tried)).event.name != "Show":
+            first = len(self.show_calls)
+            self.pause(candidate, "a lease that it has won will expire")
+            self.start(rival)
+            self.raise_total(f"while {candidate} was paused", by=rival, at="check: pauses")
+            when = self._resume(held, first)
+            self.raise_total(when, by="", at="check: resumes")
+            self.must_not_have_fallen(first, candidate, when)
+        held.release()
+
+    def _hold_lone_candidate(self, candidate: str, tried: set[Hashable]) -> Stop:
+        """Start a reporter that is sure to win the election, and hold back its next untried step."""
+        for who in REPORTERS:
+            if who in self.processes:
+                self.crash(who, "the next reporter will find no leader")
+        self.idle(EXPIRY_S)
+        self.begin_repetition()
+        held = self.wire.stop_at(CandidateSteps(candidate, list(self.wire.events), tried))
+        self.start(candidate)
+        has_acted = self.waits(lambda: held.reached)
+        self.must(has_acted, misconception="", sentence=f"{candidate} did not call Show, although no other was running")
+        return held

@@ -103,6 +103,11 @@ def worker(env):
             pool.submit(settle, entry, fields["id"])
 
 
+ACQUIRE = """
+if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return redis.call('INCR', KEYS[2]) end
+return 0
+"""
+
 RENEW = """
 if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
 return 0
@@ -121,10 +126,10 @@ def reporter(env):
         lost.set()
 
     while True:
-        if not r.set("leader", me, nx=True, px=int(lease * 1000)):
+        token = r.eval(ACQUIRE, 2, "leader", "token", me, int(lease * 1000))
+        if not token:
             time.sleep(lease / 4)
             continue
-        token = r.incr("token")
         lost = threading.Event()
         threading.Thread(target=keep_lease, args=(lost,), daemon=True).start()
         while not lost.is_set():
