@@ -310,7 +310,9 @@ def _messages(scene: Scene, activities: Mapping[Child, Activity], began_at: floa
         write = _write_with(found, message.origin[2]) if message.sent else None
         if write and began_at <= write.at <= message.at:
             event.at_s = write.at
-        if write and write.place:
+        # nats-py writes these from a task of its own, so the only line on that stack is the one that runs the loop.
+        is_written_by_loop = message.peer == "NATS" and message.kind != "other"
+        if write and write.place and not is_written_by_loop:
             event.place = write.place
             event.during = write.during
             event.is_written_there = True

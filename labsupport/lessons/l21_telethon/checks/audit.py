@@ -39,7 +39,9 @@ class Interruption:
     def after_kill(self) -> str:
         message = self.held.event
         receiver = "the bank" if message.peer == "bank" else message.peer
-        return f"after {message.who} was killed before its {message.label} reached {receiver}"
+        # In NATS, every request is a PUB, so only the subject tells them apart.
+        subject = f" {message.words[0]}" if receiver == "NATS" and message.words else ""
+        return f"after {message.who} was killed before its {message.label}{subject} reached {receiver}"
 
 
 class Audit(Donors):
