@@ -196,12 +196,13 @@ CHARGE = Exercise(
         "The API crashes": StagePlan(
             "idea",
             [
+                "the API is delayed at each step of Make",
                 "the API is killed at each step of Make, and the donor gives up",
                 "the API is killed as soon as it has responded",
             ],
             requirements=[5],
             question="Which write makes a pledge visible to `Get`, and which one makes it reach a worker? What if "
-            "only one of them happens?",
+            "only one of them happens, or a worker acts between them?",
             passage=LOOK_UP,
             hint="Record the pledge and the need to charge it in one atomic step, as in an outbox. Let a process that "
             "runs in this milestone, such as each worker, pass those records on.",
@@ -209,7 +210,7 @@ CHARGE = Exercise(
         "Two workers": StagePlan(
             "hardening",
             ["one of two workers is killed, and stays down", "the charge for one pledge hangs, and two workers run"],
-            requirements=[6, 7],
+            requirements=[6, 7, 8],
             question="Which jobs are tied to a worker that has crashed or is waiting for the bank? When does another "
             "worker get them?",
             passage=LOOK_UP,
@@ -225,23 +226,30 @@ CHARGE = Exercise(
             "`DECLINED`, as the bank has decided.",
             ["shared_key"],
         ),
-        Requirement(2, "No pledge is charged twice, and a repeated `Make` returns the current state."),
+        Requirement(
+            2, "No pledge is charged twice, and a refused one never. A repeated `Make` returns the current state."
+        ),
         Requirement(
             3,
             "A known pledge is settled soon, and charged at most once, even if the bank loses a response or is down "
-            "for a long time.",
+            "for three leases.",
             ["false_decline"],
         ),
         Requirement(4, "A known pledge is settled soon, and charged at most once, wherever a worker is killed."),
         Requirement(
             5,
-            "A known pledge is settled soon, wherever the API is killed, even if the donor never retries.",
+            "A known pledge is settled soon, wherever the API is delayed or killed, even if the donor never retries.",
             ["dual_write"],
         ),
         Requirement(
             6, "If a worker is killed and stays down, another one that is already running finishes its pledge."
         ),
-        Requirement(7, "While every charge for one pledge hangs, two workers still settle all other pledges soon."),
+        Requirement(7, "Every call of `Charge` has a deadline.", ["no_deadline"]),
+        Requirement(
+            8,
+            "While every charge for one pledge hangs, two workers still settle all others soon, even if its donor "
+            "repeats it.",
+        ),
     ),
     misconceptions={
         "shared_key": "Your worker used one idempotency key for two different pledges. The bank took the second for a "
@@ -250,6 +258,8 @@ CHARGE = Exercise(
         "The bank could not recognize the retry, and charged the donor again. Derive the key from the pledge's ID.",
         "false_decline": "Your program reported the pledge as declined, although the bank had not declined it. After "
         "an error, the outcome is unknown, and the money may have been taken. Keep the pledge pending, and retry.",
+        "no_deadline": "Your worker called the bank without a deadline. Each call that hangs then occupies a worker or "
+        "one of its threads forever. Pass `timeout`, and treat its expiry like any other error.",
         "dual_write": "Your API was killed between two messages that belong together. The first had taken effect, and "
         "nothing made up for the second. Record the pledge and the need to charge it in one atomic step, and remove "
         "that record only when the job is safe elsewhere.",
@@ -328,9 +338,12 @@ SHOW_THE_TOTAL = Exercise(
         ),
         "Count once": StagePlan(
             "idea",
-            ["the worker is killed at each step"],
+            [
+                "the worker is killed at each step",
+                "one worker is delayed at each step after a charge, and another overtakes it",
+            ],
             requirements=[3],
-            question="Which of your worker's writes changes the total? What if it happens twice, or never?",
+            question="Which of your worker's writes changes the total? What if it happens twice, never, or late?",
             passage=LOOK_UP,
             hint="Compute the total from one record for each paid pledge. If you keep a counter instead, change it "
             "atomically with the pledge's state, and only if that state was still pending.",
@@ -363,7 +376,11 @@ SHOW_THE_TOTAL = Exercise(
     requirements=(
         Requirement(1, "The screen soon shows the sum of all paid pledges."),
         Requirement(2, "A reporter calls `Show` at least once per lease, even if the total is unchanged."),
-        Requirement(3, "Each paid pledge counts exactly once, wherever a worker is killed.", ["counted_twice"]),
+        Requirement(
+            3,
+            "Each paid pledge counts exactly once, wherever a worker is killed, or overtaken by another.",
+            ["counted_twice"],
+        ),
         Requirement(
             4,
             "With several reporters, soon only one of them, the leader, calls `Show`.",

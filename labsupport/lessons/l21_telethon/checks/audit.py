@@ -37,11 +37,21 @@ class Interruption:
 
     @property
     def after_kill(self) -> str:
+        return f"after {self.held.event.who} was killed before its {self._message} reached {self._receiver}"
+
+    @property
+    def after_delay(self) -> str:
+        return f"after the {self._message} of {self.held.event.who} had reached {self._receiver} late"
+
+    @property
+    def _message(self) -> str:
         message = self.held.event
-        receiver = "the bank" if message.peer == "bank" else message.peer
         # In NATS, every request is a PUB, so only the subject tells them apart.
-        subject = f" {message.words[0]}" if receiver == "NATS" and message.words else ""
-        return f"after {message.who} was killed before its {message.label}{subject} reached {receiver}"
+        return f"{message.label} {message.words[0]}" if message.peer == "NATS" and message.words else message.label
+
+    @property
+    def _receiver(self) -> str:
+        return "the bank" if self.held.event.peer == "bank" else self.held.event.peer
 
 
 class Audit(Donors):
@@ -76,10 +86,18 @@ class Audit(Donors):
             held.release()
             return None
         # If the process has taken no step yet, the pledge can only be lost through the way in which it was handed over.
+        who = held.event.who
         received = [event for event in self.events if event.who == who and not event.sent and event.at < held.event.at]
         handovers = [event for event in received if focus.names(event, [pledge.id])]
         earlier = steps.taken or handovers
         return Interruption(pledge, call, held, last_step=earlier[-1] if earlier else None)
+
+    def delay(self, interruption: Interruption, overtaking: Any) -> None:
+        """Release a held message once the other processes have had the time to settle the pledge `overtaking`."""
+        self.processes[interruption.held.event.who].may_crash = True  # Its timeouts may expire meanwhile.
+        if self.waits(lambda: self.is_charged(overtaking), NEXT_STEP_S):
+            self.idle(NEXT_STEP_S / 2)
+        interruption.held.release()
 
     def kill_worker_at_each_step(self, is_done: Callable[[Any], object]) -> Iterator[Interruption]:
         """Yield each repetition of a sweep of worker-1, once that process has been killed and started again."""
@@ -99,7 +117,10 @@ class Audit(Donors):
         return any(request.pledge.id == pledge.id for _, request in self.bank_calls)
 
     def must_settle(self, pledge: Any, when: str, interruption: Interruption | None = None) -> None:
-        """Require that the bank decides a known pledge soon, charges it at most once, and that `Get` says so."""
+        """Require that the bank decides a known pledge soon, charges it at most once, and that `Get` says so.
+
+        `when` ends the sentence of a failure, which `interruption` helps to explain.
+        """
         if pledge.id not in self.about:
             self.follow(pledge.id)
         state = DECLINED if pledge.donor == BAD_CARD else PAID
@@ -214,6 +235,8 @@ class Audit(Donors):
         """Return the mistake that the messages prove for a pledge that a crash has left unfinished, and its place."""
         held = interruption.held.event
         last_step = interruption.last_step
+        if held not in self.wire.dropped:  # The message was only delayed.
+            return "", held
         killed_at = held.passage.ended_at or held.at
         later = [event for event in self.events if event.at > killed_at and event.who.startswith("worker")]
         by_workers = [event for event in later if event.concerns([interruption.pledge.id])]

@@ -8,7 +8,6 @@ its name and its rank among the steps of that name, and each repetition holds ba
 from __future__ import annotations
 
 import collections
-import itertools
 from collections.abc import Callable, Hashable, Iterable, Sequence
 
 from labsupport.observe.wiretap import WireEvent
@@ -16,7 +15,9 @@ from labsupport.observe.wiretap import WireEvent
 # A poll that contains the time is new every time, so only this many messages of one name can be steps without naming
 # the pledge. That still reaches the steps of a design that encodes its IDs.
 MAX_UNNAMED_STEPS = 3
+CHARGING_WORKER = "worker"
 MAX_REPLIES_OF_A_NAME = 2  # A reporter may read each pledge by itself, and all those reads are alike.
+FIRST_REQUEST = "the first request"
 HANDSHAKE = ("HELLO", "AUTH", "CLIENT", "SELECT")  # redis-py sends these on each new connection.
 
 
@@ -31,6 +32,7 @@ class PledgeSteps:
     does and names no other pledge.
 
     Args:
+        who: The process. `CHARGING_WORKER` stands for the one that calls the bank, and for its steps after that call.
         history: The wiretap's events so far.
         tried: The fault points of the earlier repetitions. The one that matches is added.
 
@@ -46,14 +48,18 @@ class PledgeSteps:
         self._pledge_id = pledge_id
         self._all_ids = all_ids
         self._tried = tried
-        self._sent = {_content(event) for event in history if event.sent and event.who == who}
+        self._sent = {_content(event) for event in history if event.sent and event.who.startswith(who)}
         self._counts = collections.Counter[Hashable]()
         self._has_pledge = who.startswith("api")  # The donor's call names the pledge, but bypasses the wiretap.
 
     def __call__(self, event: WireEvent) -> bool:
+        is_named = event.concerns([self._pledge_id])
+        if self._who == CHARGING_WORKER and is_named and event.name == "Charge":
+            self._who = event.who
+            self._has_pledge = True
+            return False
         if event.who != self._who:
             return False
-        is_named = event.concerns([self._pledge_id])
         self._has_pledge |= is_named
         if not event.sent or event.kind in ("other", "leave"):
             return False
@@ -99,7 +105,9 @@ class _ReporterSteps:
 
 
 class LeaderSteps(_ReporterSteps):
-    """Matches an untried reply to the leader between two of its calls of `Show`, or else the second call itself.
+    """Matches an untried step of the leader between two of its calls of `Show`, or else the second call itself.
+
+    Its steps are its first request, which may renew the lease, and each reply that it receives.
 
     Args:
         leader: Returns the reporter whose total is on the screen.
@@ -117,23 +125,30 @@ class LeaderSteps(_ReporterSteps):
             is_second_call = event.who == self._last_caller
             self._last_caller = event.who
             return is_second_call
-        return event.who == self._last_caller and self._is_untried_reply(event)
+        if event.who != self._last_caller:
+            return False
+        if event.sent and event.kind != "other" and FIRST_REQUEST not in self._tried:
+            self._tried.add(FIRST_REQUEST)
+            return True
+        return self._is_untried_reply(event)
 
 
 class CandidateSteps(_ReporterSteps):
     """Matches an untried reply to the new reporter `who` before its first call of `Show`, or else that call itself.
 
-    The reply that precedes its last call of `Show` in `history` is skipped, because `LeaderSteps` has tried it.
+    A leader's last read before `Show`, as `history` has it, is left to `LeaderSteps` if an earlier reply precedes it.
     """
 
     def __init__(self, who: str, history: Iterable[WireEvent], tried: set[Hashable]) -> None:
         super().__init__(tried)
         self._who = who
-        own = [event for event in history if event.who == who and event.kind != "other"]
-        before_show = [event for event, following in itertools.pairwise(own) if following.name == "Show"]
-        self._read_of_total = _content(before_show[-1]) if before_show else None
+        reporting = [event for event in history if event.who.startswith("reporter") and event.kind != "other"]
+        calls = [event for event in reporting if event.name == "Show"]
+        before_show = [event for event in reporting if calls and event.who == calls[-1].who and event.at < calls[-1].at]
+        self._last_read = _content(before_show[-1]) if before_show else None
 
     def __call__(self, event: WireEvent) -> bool:
         if event.who != self._who:
             return False
-        return event.name == "Show" or (_content(event) != self._read_of_total and self._is_untried_reply(event))
+        is_left_to_leader = bool(self._counts) and _content(event) == self._last_read
+        return event.name == "Show" or (not is_left_to_leader and self._is_untried_reply(event))

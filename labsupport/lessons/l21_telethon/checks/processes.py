@@ -30,6 +30,7 @@ LEASE_S = 1.0
 SOON_S = 6 * LEASE_S  # The statement allows five leases, and the sixth is a margin.
 NEXT_STEP_S = 0.4  # A process that is not waiting for anything takes its next step within this time.
 POLL_INTERVAL_S = 0.02
+NO_DEADLINE_S = 10**8  # gRPC reports more time than this for a call without a deadline.
 
 
 class ShowCall(NamedTuple):
@@ -61,6 +62,7 @@ class Processes(Stage):
     Attributes:
         bank_fault: Returns what the bank does wrong with a `ChargeRequest` at this moment.
         bank_calls: The caller and the request of each call that has reached the bank.
+        charged_without_deadline: The IDs of the pledges for which such a call had no deadline.
     """
 
     def __init__(self, answer: Answer, run: Run) -> None:
@@ -76,6 +78,7 @@ class Processes(Stage):
         self.bank = outside.Bank()
         self.bank_fault: Callable[[Any], BankFault] = lambda request: ""
         self.bank_calls: list[tuple[str, Any]] = []
+        self.charged_without_deadline: set[str] = set()
         self.screen = outside.Screen()
         self.show_calls: list[ShowCall] = []
         self.announcements: list[Announcement] = []
@@ -101,8 +104,11 @@ class Processes(Stage):
 
     def _charge(self, who: str, request: Any, context: grpc.ServicerContext) -> Any:
         pledge = request.pledge
-        self._admit(who, "bank", "Charge", request)
+        self._admit(who, "bank", "Charge", request, context)
         self.bank_calls.append((who, request))
+        time_left_s = context.time_remaining()
+        if time_left_s is None or time_left_s > NO_DEADLINE_S:
+            self.charged_without_deadline.add(pledge.id)
         fault = self.bank_fault(request)
         while fault == "hangs" and context.is_active() and self.bank_fault(request):
             time.sleep(POLL_INTERVAL_S)
@@ -118,7 +124,7 @@ class Processes(Stage):
         return idl().ChargeResult(approved=is_approved)
 
     def _show(self, who: str, request: Any, context: grpc.ServicerContext) -> Any:
-        event = self._admit(who, "screen", "Show", request)
+        event = self._admit(who, "screen", "Show", request, context)
         with self._screen_lock:  # `show_calls` must have the order in which the screen has judged the calls.
             is_accepted = self.screen.show(request)
             self.show_calls.append(ShowCall(who, request.cents, request.token, is_accepted, event))
@@ -128,11 +134,14 @@ class Processes(Stage):
         self._respond(who, "screen", "Show", "OK")
         return idl().Shown()
 
-    def _admit(self, who: str, peer: str, method: str, request: Any) -> WireEvent:
+    def _admit(self, who: str, peer: str, method: str, request: Any, context: grpc.ServicerContext) -> WireEvent:
         """Record a call like a message in the wiretap, and wait here if the check holds it back."""
         text = f"{method}({brief(request)})"
         event = Called(who, "command", True, method, (text,), peer=peer, caption=Caption(method, text))
         self.wire.admit(event)
+        if event in self.wire.dropped:
+            event.passage.end(is_lost=True)
+            context.abort(grpc.StatusCode.CANCELLED, "the call was lost")
         return event
 
     def _respond(self, who: str, peer: str, about: str, text: str) -> None:

@@ -1,4 +1,4 @@
-"""Try a finished telethon with faults of its servers and its network, which earn no points.
+"""Try a finished telethon with faults of its servers and its network, and a long outage, which earn no points.
 
 A process may exit when it loses a connection. It is then restarted, as a supervisor would do.
 """
@@ -9,9 +9,11 @@ from labsupport.checks.answer import Answer
 from labsupport.checks.run import Run, production_case
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
-from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
+from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S
 from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, ScreenAudit, other_than
 from labsupport.services import Proxy
+
+LONG_OUTAGE_S = 12 * LEASE_S
 
 
 class ServerFaults(ScreenAudit):
@@ -78,3 +80,15 @@ class ServerFaults(ScreenAudit):
         self.must_settle(pledge, when)
         self.must_announce(pledge, when)
         self.raise_total(when, by="")
+
+    @production_case("the bank is down for twelve leases")
+    def long_outage(self) -> None:
+        self.start("api-1", "worker-1")
+        self.bystanders = ("api",)
+        pledge = self.follow_new_pledge()
+        self.bank_fault = lambda request: "down"
+        self.make(pledge)
+        self.idle(LONG_OUTAGE_S)
+        self.bank_fault = lambda request: ""
+        self.wire.show("check: the bank works again")
+        self.must_settle(pledge, "after the bank had been down for twelve leases")

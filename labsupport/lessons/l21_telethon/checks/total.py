@@ -6,10 +6,11 @@ import functools
 from collections.abc import Hashable
 
 from labsupport.checks.run import situation
+from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Interruption
 from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
-from labsupport.lessons.l21_telethon.checks.fault_points import CandidateSteps, LeaderSteps
+from labsupport.lessons.l21_telethon.checks.fault_points import CHARGING_WORKER, CandidateSteps, LeaderSteps
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S
 from labsupport.lessons.l21_telethon.checks.production import ServerFaults
@@ -30,18 +31,19 @@ class Reporting(ScreenAudit):
 
     @situation("pledges are paid and declined, before and after the reporter starts", requirement=1)
     def total(self) -> None:
-        for pledge in (self.new_pledge(), self.new_pledge(donor=BAD_CARD)):
+        paid = self.new_pledge()
+        for pledge in (paid, self.new_pledge(donor=BAD_CARD)):
             self.make(pledge)
             self.must_settle(pledge, WITHOUT_FAULTS)
         self.follow(SCREEN)
         self.start("reporter-1")
         self.must_show_total("after two pledges, of which one was declined")
 
-        # The pledge repeats the amount of the first one, and the bank is down for it at first.
-        pledge = self.new_pledge(cents=self.bank.total)
+        # The first donor gives the same amount again, and the bank is down at first.
+        pledge = self.new_pledge(donor=paid.donor, cents=paid.cents)
         self.bank_fault = lambda request: "down"
         self.make(pledge)
-        self.waits(functools.partial(self._has_more_calls, len(self.show_calls) + 1), STEADY_S)
+        self._await_fresh_total()
         self.must_show_total(f"while {pledge.id} was still pending")
         self.bank_fault = lambda request: ""
         self.must_settle(pledge, "after the bank had been down")
@@ -75,6 +77,24 @@ class Reporting(ScreenAudit):
         self._must_not_count_twice(interruptions)
         self.must_show_total("after the worker's crashes")
 
+    @situation("one worker is delayed at each step after a charge, and another overtakes it", requirement=3)
+    def worker_overtaken(self) -> None:
+        self.bystanders = ("api",)
+        self.start("worker-2", "reporter-1")
+        for interruption in self.each_step(CHARGING_WORKER, self.is_charged):
+            pledges = [interruption.pledge, self.new_pledge()]
+            self.follow(*(pledge.id for pledge in pledges))
+            self.make(pledges[1])
+            self.delay(interruption, overtaking=pledges[1])
+            for pledge in pledges:
+                self.must_settle(pledge, interruption.after_delay)
+            self._await_fresh_total()
+            self.must_show_total(interruption.after_delay, at=interruption.held.event)
+
+    def _await_fresh_total(self) -> None:
+        """Wait for the second call of `Show` from now, because the total of the first may have been read earlier."""
+        self.waits(functools.partial(self._has_more_calls, len(self.show_calls) + 1), STEADY_S)
+
     def _must_not_count_twice(self, interruptions: list[Interruption]) -> None:
         shown = self.screen.cents or 0
         for interruption in interruptions:
@@ -107,6 +127,11 @@ class Reporting(ScreenAudit):
             self.crash(leader, "it stays down")
             self.raise_total(f"after {leader} was killed", by=other_than(leader), at="check: kills")
 
+    def _begin_with_a_total(self) -> None:
+        self.start(*REPORTERS)
+        self.raise_total(WITHOUT_FAULTS, by="")
+
+    @starts_lane(_begin_with_a_total)
     @situation("the leader is paused at each step, and resumes with an old total", requirement=6)
     def paused_leader(self) -> None:
         tried: set[Hashable] = set()
@@ -119,57 +144,51 @@ class Reporting(ScreenAudit):
             has_called = self.waits(lambda: held.reached)  # noqa: B023
             self.must(has_called, misconception="", sentence="the leader stopped calling Show")
             has_held_show = held.event.name == "Show"
-            self._pause_leader(held, kills_successor=not has_held_show)
+            # A reply is followed by decisions, which may win the lease again. A request is only late.
+            self._pause(held, kills_successor=not held.event.sent)
+            if held.event.sent:
+                self.must_have_one_caller(f"after {held.event.who} resumed")
 
-    def _pause_leader(self, held: Stop, *, kills_successor: bool) -> None:
-        """Pause the leader while its successor shows a higher total, and then let it go on with what it has read.
+    @situation("a reporter is paused at each step of becoming the leader", requirement=6)
+    def paused_candidate(self) -> None:
+        tried: set[Hashable] = set()
+        while True:
+            tried_before = set(tried)
+            held = self._hold_lone_candidate(tried)
+            if held.event.name == "Show":
+                held.release()
+                return
+            self._pause(held, kills_successor=False)
+            self._pause(self._hold_lone_candidate(tried_before), kills_successor=True)
 
-        Without its successor, the former leader can win the lease again, which is the harder test for a total that it
-        read before the pause. With its successor, it must step down.
+    def _pause(self, held: Stop, *, kills_successor: bool) -> None:
+        """Pause a reporter while its successor shows a higher total, and then let it go on with what it has read.
+
+        Without its successor, it can win the lease again, and must then use neither an old total nor an old token.
+        With its successor, it must not keep that reporter from showing the next total.
         """
-        leader = held.event.who
-        successor = other_than(leader)
-        first = len(self.show_calls) - 1
-        self.pause(leader, "its lease will expire")
-        self.raise_total(f"while {leader} was paused", by=successor, at="check: pauses")
+        reporter = held.event.who
+        successor = other_than(reporter)
+        first = len(self.show_calls)
+        self.pause(reporter, "a lease that it holds will expire")
+        self.start(successor)
+        self.raise_total(f"while {reporter} was paused", by=successor, at="check: pauses")
         if kills_successor:
             self.crash(successor, "its lease will expire too")
             self.idle(EXPIRY_S)
-        when = self._resume(held, first)
-        if kills_successor:
-            self.must_show_total(f"{when} and {successor} was killed", by=leader, at="check: resumes")
-        else:
-            self.must_have_one_caller(when)
-            self.must_show_total(when)
-        self.must_not_have_fallen(first, leader, when)
 
-    def _resume(self, held: Stop, first: int) -> str:
-        """Let a paused reporter go on, which must not lower the total. Return the words for this moment."""
-        reporter = held.event.who
         calls_before = len(self.show_calls)
         held.release()
         self.resume(reporter)
         when = f"after {reporter} resumed"
         self.waits(lambda: any(call.who == reporter for call in self.show_calls[calls_before:]), LEASE_S)
         self.must_not_have_fallen(first, reporter, when)
-        return when
+        self.raise_total(when, by=reporter if kills_successor else "", at="check: resumes")
+        self.must_not_have_fallen(first, reporter, when)
 
-    @situation("a reporter is paused at each step of becoming the leader", requirement=6)
-    def paused_candidate(self) -> None:
-        candidate, rival = REPORTERS
-        tried: set[Hashable] = set()
-        while (held := self._hold_lone_candidate(candidate, tried)).event.name != "Show":
-            first = len(self.show_calls)
-            self.pause(candidate, "a lease that it has won will expire")
-            self.start(rival)
-            self.raise_total(f"while {candidate} was paused", by=rival, at="check: pauses")
-            when = self._resume(held, first)
-            self.raise_total(when, by="", at="check: resumes")
-            self.must_not_have_fallen(first, candidate, when)
-        held.release()
-
-    def _hold_lone_candidate(self, candidate: str, tried: set[Hashable]) -> Stop:
+    def _hold_lone_candidate(self, tried: set[Hashable]) -> Stop:
         """Start a reporter that is sure to win the election, and hold back its next untried step."""
+        candidate = REPORTERS[0]
         for who in REPORTERS:
             if who in self.processes:
                 self.crash(who, "the next reporter will find no leader")

@@ -8,6 +8,7 @@ from typing import Any
 from grpc import StatusCode
 
 from labsupport.checks.run import situation
+from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l21_telethon.checks.api import altered
 from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Audit
@@ -107,6 +108,17 @@ class Charging(WorkAudit):
         for interruption in self.kill_worker_at_each_step(self.is_charged):
             self.must_settle(interruption.pledge, interruption.after_kill, interruption)
 
+    @starts_lane()
+    @situation("the API is delayed at each step of Make", requirement=5)
+    def api_delayed(self) -> None:
+        self.start("api-1", "worker-1")
+        for interruption in self.each_step("api-1"):
+            pledge = interruption.pledge
+            self.delay(interruption, overtaking=pledge)
+            if self.reply_to(interruption.call, "Make").code != StatusCode.OK:
+                self.repeat_call("Make", pledge, lambda reply: reply.code == StatusCode.OK)
+            self.must_settle(pledge, interruption.after_delay, interruption)
+
     @situation("the API is killed at each step of Make, and the donor gives up", requirement=5)
     def api_killed(self) -> None:
         self.start("api-1", "worker-1")
@@ -146,11 +158,10 @@ class Charging(WorkAudit):
         has_called = self.waits(lambda: held.reached)
         self.must(has_called, misconception="", sentence=f"neither worker called the bank for {pledge.id}")
         who = held.event.who
-        self.fail_in_turn(pledge, ["down"])  # The held call never arrives.
         self.crash(who, "it stays down", held)
         self.must_settle(pledge, f"after {who} was killed for good, although another worker was running")
 
-    @situation("the charge for one pledge hangs, and two workers run", requirement=7)
+    @situation("the charge for one pledge hangs, and two workers run", requirement=8)
     def hanging_charge(self) -> None:
         self.bystanders = ("api",)
         self.start("api-1", "worker-1", "worker-2")
@@ -158,6 +169,14 @@ class Charging(WorkAudit):
         self.fail_always(stuck, "hangs")
         self.make(stuck)
         self.must_reach_bank(stuck)
+        self.must(
+            stuck.id not in self.charged_without_deadline,
+            misconception="no_deadline",
+            sentence=f"the call of Charge for {stuck.id} hangs, and has no deadline",
+            at="Charge(",
+        )
+        self.make(stuck)  # In some designs, the donor's retry adds a second job, which can occupy the other worker.
+        self.idle(NEXT_STEP_S)
         others = [self.new_pledge() for _ in range(PLEDGES_BEHIND_A_HANGING_ONE)]
         for pledge in others:
             self.make(pledge)
