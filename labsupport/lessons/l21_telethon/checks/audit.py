@@ -116,10 +116,10 @@ class Audit(Donors):
     def has_reached_bank(self, pledge: Any) -> bool:
         return any(request.pledge.id == pledge.id for _, request in self.bank_calls)
 
-    def must_settle(self, pledge: Any, when: str, interruption: Interruption | None = None) -> None:
+    def must_settle(self, pledge: Any, when: str, interruption: Interruption | None = None, at: Proof = None) -> None:
         """Require that the bank decides a known pledge soon, charges it at most once, and that `Get` says so.
 
-        `when` ends the sentence of a failure, which `interruption` helps to explain.
+        `when` ends the sentence of a failure, which `interruption` explains. Without one, its card opens `at` an event.
         """
         if pledge.id not in self.about:
             self.follow(pledge.id)
@@ -127,7 +127,7 @@ class Audit(Donors):
         is_decided = self.has_reached_bank if state == DECLINED else self.is_charged
         if not self.waits(lambda: is_decided(pledge) or self._shares_key(pledge)):
             self.must_not_claim_result(pledge, self.get(pledge), when)
-            self._reject_unfinished(pledge, f"was never charged {when}", "one charge", "none", interruption)
+            self._reject_unfinished(pledge, f"was never charged {when}", "one charge", "none", interruption, at)
         self.audit_bank(when)
 
         def is_final(reply: Reply) -> bool:
@@ -140,7 +140,7 @@ class Audit(Donors):
         if reply.status != expected:
             self.bystanders = ()  # The API may look for the result in another place than the worker has stored it.
             sentence = f"reached the bank, but Get never returned it as {STATE_NAMES[state]} {when}"
-            self._reject_unfinished(pledge, sentence, brief(expected), str(reply), interruption)
+            self._reject_unfinished(pledge, sentence, brief(expected), str(reply), interruption, at)
 
     def must_not_claim_result(self, pledge: Any, reply: Reply, when: str) -> None:
         state = reply.status.state if reply.status else None
@@ -219,9 +219,9 @@ class Audit(Donors):
         return misconception if misconception in self.run.exercise.misconceptions else ""
 
     def _reject_unfinished(
-        self, pledge: Any, sentence: str, expected: str, got: str, interruption: Interruption | None
+        self, pledge: Any, sentence: str, expected: str, got: str, interruption: Interruption | None, at: Proof = None
     ) -> None:
-        misconception, cause = self._diagnose(interruption) if interruption else ("", None)
+        misconception, cause = self._diagnose(interruption) if interruption else ("", at)
         self.must(
             False,
             misconception=self._if_listed(misconception),

@@ -112,12 +112,17 @@ class Charging(WorkAudit):
     @situation("the API is delayed at each step of Make", requirement=5)
     def api_delayed(self) -> None:
         self.start("api-1", "worker-1")
+        # Which steps the API takes may depend on what a worker has stored, so the API is first up to the held one.
+        self.pause("worker-1", "the API will be first")
         for interruption in self.each_step("api-1"):
             pledge = interruption.pledge
+            self.resume("worker-1")
             self.delay(interruption, overtaking=pledge)
             if self.reply_to(interruption.call, "Make").code != StatusCode.OK:
                 self.repeat_call("Make", pledge, lambda reply: reply.code == StatusCode.OK)
             self.must_settle(pledge, interruption.after_delay, interruption)
+            self.pause("worker-1", "the API will be first")
+        self.resume("worker-1")
 
     @situation("the API is killed at each step of Make, and the donor gives up", requirement=5)
     def api_killed(self) -> None:
@@ -159,7 +164,7 @@ class Charging(WorkAudit):
         self.must(has_called, misconception="", sentence=f"neither worker called the bank for {pledge.id}")
         who = held.event.who
         self.crash(who, "it stays down", held)
-        self.must_settle(pledge, f"after {who} was killed for good, although another worker was running")
+        self.must_settle(pledge, f"after {who} was killed for good, although another worker was running", at=held.event)
 
     @situation("the charge for one pledge hangs, and two workers run", requirement=8)
     def hanging_charge(self) -> None:
@@ -175,14 +180,17 @@ class Charging(WorkAudit):
             sentence=f"the call of Charge for {stuck.id} hangs, and has no deadline",
             at="Charge(",
         )
-        self.make(stuck)  # In some designs, the donor's retry adds a second job, which can occupy the other worker.
+        self.wire.show(f"check: the donor repeats {stuck.id}")
+        self.make(stuck)  # In some designs, this adds a second job, which can occupy the other worker.
         self.idle(NEXT_STEP_S)
         others = [self.new_pledge() for _ in range(PLEDGES_BEHIND_A_HANGING_ONE)]
         for pledge in others:
             self.make(pledge)
         for pledge in others:
             self.follow(pledge.id, stuck.id)
-            self.must_settle(pledge, f"while every charge for {stuck.id} hung")
+            self.must_settle(
+                pledge, f"while every charge for the repeated pledge {stuck.id} hung", at="the donor repeats"
+            )
         self.follow(stuck.id)
         self.recover_bank()
         self.must_settle(stuck, "after its charge had hung")

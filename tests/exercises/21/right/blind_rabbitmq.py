@@ -80,7 +80,8 @@ def worker(env):
             result = bank.Charge(pb.ChargeRequest(pledge=pledge, idempotency_key=pledge.id), timeout=lease)
         except grpc.RpcError:
             time.sleep(lease / 10)
-            channel.basic_nack(method.delivery_tag, requeue=True)
+            channel.basic_publish("", "charges", body, PERSISTENT)  # Retry at the back of the queue.
+            channel.basic_ack(method.delivery_tag)
             continue
         store.set(f"state:{pledge.id}", pb.PAID if result.approved else pb.DECLINED)
         if result.approved:
