@@ -18,7 +18,7 @@ from labsupport.workbench.process import Process, spawn
 
 APIS = ("api-1", "api-2")
 BACKGROUND = ("worker-1", "worker-2", "reporter-1", "reporter-2")
-LINES = 2  # A box has room for this many lines.
+LINES = 3  # A box has room for this many lines.
 
 Program = Callable[[str, dict[str, str]], object]
 
@@ -102,7 +102,7 @@ class LiveTelethon(Panel):
             self._system._seen.see("NATS", party, f"MSG {PAID_SUBJECT}")
 
     def _totals(self) -> dict[str, int | None]:
-        shown = self._outside.screen.cents  # Read second, it could briefly exceed the bank's total.
+        shown = self._outside.screen.cents  # If this were read second, it could briefly exceed the bank's total.
         return {"bank's total": self._outside.bank.total, "screen's total": shown}
 
     def _problems(self) -> dict[str, int]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import secrets
 import shlex
 import socket
 import sys
@@ -52,12 +53,13 @@ def server_urls() -> dict[str, str]:
 
 def donate(outside: Surroundings, api_address: str) -> None:
     """Make a pledge each second forever, whenever an API process listens."""
+    id_prefix = f"p{secrets.token_hex(2)}n"  # The servers may still hold the pledges of an earlier run.
     while True:
         if not is_listening(f"//{api_address}"):
             report("donors", f"waiting for an API process on {api_address}")
             while not is_listening(f"//{api_address}"):
                 time.sleep(PLEDGE_INTERVAL_S)
-        pledge, reply = outside.make_pledge(api_address)
+        pledge, reply = outside.make_pledge(api_address, id_prefix)
         is_accepted = reply.code == grpc.StatusCode.OK
         outcome = STATE_NAMES.get(reply.status.state, "no state") if is_accepted else reply
         report("donors", f"Make({brief(pledge)}) -> {outcome}")

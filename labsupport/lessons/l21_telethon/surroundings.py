@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import random
-import secrets
 import threading
 import time
 from collections import Counter
@@ -22,6 +21,7 @@ from labsupport.lessons.l21_telethon.outside import Reply, idl
 
 LEASE_S = 2.0  # This is longer than the check's lease, so that a reader can follow a takeover.
 MAKE_TIMEOUT_S = 5.0
+MAX_CENTS = 9  # A chart has room only for a short total.
 DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
 BAD_CARD = "Mallory"
 BAD_CARD_INTERVAL = 7  # One in this many pledges is declined.
@@ -49,7 +49,6 @@ class Surroundings:
         self._report = report
         self._lock = threading.Lock()
         self._pledge_count = 0
-        self._id_suffix = secrets.token_hex(2)  # The servers may still hold the pledges of an earlier run.
         resources.enter_context(outside.Subscriber(nats_url, self._receive))
         # With two ports, a panel can tell which party a process is calling.
         self.bank_address = self._serve(resources)
@@ -64,12 +63,12 @@ class Surroundings:
             "LEASE_S": str(LEASE_S),
         }
 
-    def make_pledge(self, api_address: str) -> tuple[Any, Reply]:
+    def make_pledge(self, api_address: str, id_prefix: str = "p") -> tuple[Any, Reply]:
         """Make a new pledge, without retrying, and return it with the API's reply."""
         self._pledge_count += 1
         donor = random.choice(DONORS) if self._pledge_count % BAD_CARD_INTERVAL else BAD_CARD
-        pledge_id = f"p{self._pledge_count}x{self._id_suffix}"
-        pledge = idl().Pledge(id=pledge_id, donor=donor, cents=100 * random.randint(1, 9))
+        pledge_id = f"{id_prefix}{self._pledge_count}"
+        pledge = idl().Pledge(id=pledge_id, donor=donor, cents=random.randint(1, MAX_CENTS))
         reply = outside.call_api(api_address, "Make", pledge, MAKE_TIMEOUT_S)
         if reply.code == grpc.StatusCode.OK:
             self.accepted.add(pledge_id)
@@ -96,7 +95,7 @@ class Surroundings:
                 again = " AGAIN" if earlier_charges else ""
                 self._report("bank", f"charged {pledge.id}{again}, total {self.bank.total}")
             elif is_approved:
-                self._report("bank", f"repeated its result for {pledge.id}")
+                self._report("bank", f"known key for {pledge.id}")
             else:
                 self._report("bank", f"declined {pledge.id}")
         if has_taken:
