@@ -22,7 +22,7 @@ from tests.support.waiting import until
 NOTEBOOK = catalogue.solved_notebook(catalogue.lesson("21"))
 CELLS = {cell.id: cell.source for cell in nbformat.read(NOTEBOOK, 4).cells}
 REFERENCE = re.sub(r"(?m)^(###|#:) .*\n?", "", CELLS["x-21"])
-COMMANDS = re.findall(r"(?m)^python .*", CELLS["terminals"])
+COMMANDS = re.findall(r"(?m)^(?:PYTHONPATH=idl )?python .*", CELLS["terminals"])
 ENDING = re.search(r"```python\n(.*?)```", CELLS["terminals"], re.DOTALL)[1]
 PROGRAM = f"import os\nimport sys\n{REFERENCE}\n\n{ENDING}"
 # This program's worker forgets its idempotency key and repeats its call, and it has no reporter yet.
@@ -92,7 +92,7 @@ class Terminal:
         self._log = log
         with log.open("w") as output:
             self.process = subprocess.Popen(
-                ["sh", "-c", f"{pasted}\nexec {command}"],
+                ["sh", "-c", f"{pasted}\nexec env {command}"],
                 cwd=folder,
                 env=os.environ | {"PATH": path},
                 stdout=output,
@@ -142,8 +142,10 @@ def test_the_notebooks_commands_run_a_telethon_in_terminals(terminal, tmp_path):
         assert step.finish() == 0, step.text()
     assert "def run_telethon" in (tmp_path / "telethon.py").read_text()
     (tmp_path / "telethon.py").write_text(PROGRAM)
-    check = terminal("check 21.1")  # The generated modules now lie beside the file.
+    check = terminal("check 21.1")
     assert check.finish() == 0, check.text()
+    # Beside the file, the generated modules would be packed, and a grader with an older gRPC could not import them.
+    assert list(tmp_path.glob("*_pb2*")) == []
 
     servers.expect("Running until Ctrl-C")
     outside = terminal("stand_in", servers.exports())

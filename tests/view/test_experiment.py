@@ -65,6 +65,15 @@ def test_a_view_closes_only_those_of_an_earlier_run_of_its_cell(monkeypatch):
         assert [chart for chart in (earlier, other, first, second) if chart._readings._closed.is_set()] == [earlier]
 
 
+def test_wires_that_cross_at_their_middles_show_one_label_and_the_others_keep_theirs():
+    places = {"a": (0, 0), "b": (0, 1), "c": (1, 0), "d": (1, 1)}
+    labels = {("a", "d"): "GET", ("b", "c"): "PUB", ("a", "c"): "SET", ("b", "d"): "DEL"}
+    wires = [system_map.Wire(ends, label, is_cut=None) for ends, label in labels.items()]
+    page = system_map.SystemMap(places, clickable=True).html([], wires, [])
+    assert [label for label in labels.values() if f">{label}<" in page] == ["PUB", "SET", "DEL"]
+    assert page.count("<line ") == len(wires)
+
+
 def test_a_wires_label_stays_text_and_can_break_before_its_arguments():
     wire = system_map.Wire(("client", "server"), 'Greet("<b>Ann</b> <wbr>")', is_cut=None)
     page = system_map.SystemMap({"client": (0, 0), "server": (1, 0)}, clickable=True).html([], [wire], [])

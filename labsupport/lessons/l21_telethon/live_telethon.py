@@ -14,27 +14,26 @@ from labsupport.lessons.l21_telethon.surroundings import Surroundings
 from labsupport.services import Nats, RabbitMQ, Redis
 from labsupport.services.network import ports
 from labsupport.view.panels.panel import Panel
-from labsupport.workbench.process import Process, spawn
 
 APIS = ("api-1", "api-2")
 BACKGROUND = ("worker-1", "worker-2", "reporter-1", "reporter-2")
 LINES = 3  # A box has room for this many lines.
 
-Program = Callable[[str, dict[str, str]], object]
+Start = Callable[[str, str, dict[str, str]], Any]
 
 
 class LiveTelethon(Panel):
     """A panel that starts a telethon on empty servers, and stops it when the panel ends.
 
     Args:
-        run_telethon: The learner's program.
+        start: Spawns the learner's program with a name, a role and its settings, and returns the process.
         bank_delay: A slider with the milliseconds for which the bank delays its response after it has taken money.
 
     Attributes:
         settings: The `env` of each process, by its name.
     """
 
-    def __init__(self, run_telethon: Program, bank_delay: Any) -> None:
+    def __init__(self, start: Start, bank_delay: Any) -> None:
         self.settings: dict[str, dict[str, str]] = {}
         self._lines: dict[str, list[str]] = {"bank": [], "screen": [], "subscriber": []}
         self._next_api = itertools.cycle(APIS)
@@ -53,7 +52,7 @@ class LiveTelethon(Panel):
             self._outside = Surroundings(resources, nats.url, self._note)
             self._outside.bank_delay_s = lambda: bank_delay.value / 1000
             first_api, second_api, *background = (
-                self._spawn(resources, run_telethon, name, urls) for name in (*APIS, *BACKGROUND)
+                self._spawn(resources, start, name, urls) for name in (*APIS, *BACKGROUND)
             )
             front = [first_api, self.donors, second_api, self.subscriber]
             parts = [front, [redis, rabbitmq, nats], background, [self.bank, self.screen]]
@@ -86,13 +85,13 @@ class LiveTelethon(Panel):
         """Return the latest announcements."""
         return "\n".join(self._lines["subscriber"]) or "no announcement yet"
 
-    def _spawn(self, resources: contextlib.ExitStack, program: Program, name: str, urls: dict[str, str]) -> Process:
+    def _spawn(self, resources: contextlib.ExitStack, start: Start, name: str, urls: dict[str, str]) -> Any:
         # A first program serves the API in every role, so each process needs a port of its own.
         api_ports = ports.draw(1)
         resources.callback(ports.give_back, api_ports)
         self.settings[name] = self._outside.settings(f"{ports.HOST}:{api_ports[0]}") | urls
         role = name.partition("-")[0]
-        process = spawn(program, role, self.settings[name], name=name)
+        process = start(name, role, self.settings[name])
         resources.callback(process._discard)
         return process
 

@@ -77,6 +77,7 @@ class SystemMap:
         height = self._height + max(self._corner(name)[1] for name in self._places)
         down = {box.name for box in boxes if box.state == "stopped"}
         lines = "".join(self._line(wire, is_broken=not down.isdisjoint(wire.ends)) for wire in wires)
+        wires = self._without_overlaps(wires)
         gaps = {wire: {self._places[name][0] for name in wire.ends} for wire in wires}
         labels = "".join(self._label(wire, [other for other in wires if gaps[other] == gaps[wire]]) for wire in wires)
         return (
@@ -87,6 +88,20 @@ class SystemMap:
             f"<div>{''.join(map(self._dot, dots))}</div>"
             f"<div>{''.join(map(self._box, boxes))}</div><div>{labels}</div></div></div>"
         )
+
+    def _without_overlaps(self, wires: Sequence[Wire]) -> list[Wire]:
+        """Return the wires, of which only the last keeps its label where several cross at their middles."""
+
+        def middle(wire: Wire) -> Point:
+            (column, row), (other_column, other_row) = (self._places[name] for name in wire.ends)
+            return (column + other_column) / 2, (row + other_row) / 2
+
+        def is_between_neighbors(wire: Wire) -> bool:
+            one, other = (self._places[name][0] for name in wire.ends)
+            return abs(one - other) == 1
+
+        on_top = {middle(wire): wire for wire in wires if wire.label and is_between_neighbors(wire)}
+        return [wire if wire in on_top.values() else wire._replace(label="") for wire in wires]
 
     def _corner(self, name: str) -> Point:
         column, row = self._places[name]
