@@ -68,6 +68,7 @@ LESSON_LIBRARIES = {
     "labsupport.lessons.l14_order_system.live_shop": "LiveShop",
     "labsupport.lessons.l14_order_system.pieces": "lead pack",
     "labsupport.lessons.l14_order_system.shop": "API_CRASHES",
+    "labsupport.lessons.l21_telethon.live_telethon": "LiveTelethon",
     "labsupport.lessons.l15_transactions.process": "run_in_process",
     "labsupport.lessons.l16_overload.prices": "GetPrice PriceQuery Price UNAVAILABLE NOT_FOUND",
     "labsupport.lessons.l16_overload.simulation": "simulate Phase",

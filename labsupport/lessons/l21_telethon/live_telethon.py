@@ -31,6 +31,16 @@ class LiveTelethon(Panel):
 
     Attributes:
         settings: The `env` of each process, by its name.
+
+    >>> import ipywidgets
+    >>> from labsupport import clean_up, spawn
+    >>> from labsupport.lessons.l21_telethon.live_telethon import LiveTelethon
+    >>> def start(name, role, env):
+    ...     return spawn(print, role, "is not written yet", name=name)
+    >>> panel = LiveTelethon(start, bank_delay=ipywidgets.IntSlider(0))
+    >>> panel.donors()
+    'api-1 is UNAVAILABLE'
+    >>> clean_up()
     """
 
     def __init__(self, start: Start, bank_delay: Any) -> None:
