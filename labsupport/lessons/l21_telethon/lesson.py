@@ -82,7 +82,7 @@ TAKE_PLEDGES = Exercise(
     ),
     misconceptions={
         "no_error_code": "Your API ended the call with OK although the request could not be served. A client takes "
-        "that for success, whatever the response contains. End such a call with `context.abort` and a status code.",
+        "that for success, whatever the response contains. Test for this case, and end the call with `context.abort`.",
         "refuses_retry": "Your API refused an exact repetition of a pledge. A donor whose first response was lost "
         "would conclude that the pledge had failed. Compare the stored pledge with the request, and refuse only a "
         "different one.",
@@ -115,7 +115,7 @@ SHARE_THE_STATE = Exercise(
             requirements=[2, 3],
             question="How many writes does one `Make` send? What would `Get` and a retry find after only the first?",
             passage=LOOK_UP,
-            hint="Store the whole pledge in one atomic step: one command, a transaction or a script. Delete nothing "
+            hint="Store the whole pledge atomically: one command, a transaction or a script. Delete nothing "
             "when a process starts.",
         ),
         "Races": StagePlan(
@@ -125,7 +125,7 @@ SHARE_THE_STATE = Exercise(
             weight=2,
             question="What can another process do between the moment at which yours finds the ID free, and its write?",
             passage=LOOK_UP,
-            hint="Let the server test the ID and store the pledge in one atomic step, as `SET` with `NX` does. Then "
+            hint="Let the server test the ID and store the pledge atomically, as `SET` with `NX` does. Then "
             "compare what is stored with the request.",
         ),
     },
@@ -150,9 +150,9 @@ SHARE_THE_STATE = Exercise(
         "clears_at_start": "Your API emptied the database when it started. Every restart then deletes the pledges "
         "that all processes have accepted. The servers are empty when a check begins, so delete nothing.",
         "half_written": "Your API was killed between two messages of one `Make`. The first had taken effect, and "
-        "neither `Get` nor the retry could cope with what it left. Store the whole pledge in one atomic step.",
+        "neither `Get` nor the retry could cope with what it left. Store the whole pledge atomically.",
         "check_then_set": "Two API processes each found the ID free, and both accepted a pledge. One donor's pledge is "
-        "then lost. Let the server test the ID and store the pledge in one atomic step.",
+        "then lost. Let the server test the ID and store the pledge atomically.",
     },
 )
 
@@ -178,7 +178,7 @@ CHARGE = Exercise(
             "idea",
             ["the bank loses a response", "the bank is down for three leases"],
             requirements=[3],
-            question="After an error from `Charge`, has the money been taken? How can you ask again without risk?",
+            question="After an error from `Charge`, has the money been taken? How can you retry without risk?",
             passage=LOOK_UP,
             hint="Treat an error as an unknown outcome: keep the pledge pending, and retry after a short pause, "
             "without a limit. Derive the idempotency key from the pledge's ID.",
@@ -204,7 +204,7 @@ CHARGE = Exercise(
             question="Which write makes a pledge visible to `Get`, and which one makes it reach a worker? What if "
             "only one of them happens, or a worker acts between them?",
             passage=LOOK_UP,
-            hint="Record the pledge and the need to charge it in one atomic step, as in an outbox. Let a process that "
+            hint="Record the pledge and the need to charge it atomically, as in an outbox. Let a process that "
             "runs in this milestone, such as each worker, pass those records on.",
         ),
         "Two workers": StagePlan(
@@ -227,7 +227,8 @@ CHARGE = Exercise(
             ["shared_key"],
         ),
         Requirement(
-            2, "No pledge is charged twice, and a refused one never. A repeated `Make` returns the current state."
+            2,
+            "No pledge is charged twice, or at all if `Make` refused it. A repeated `Make` returns the current state.",
         ),
         Requirement(
             3,
@@ -261,7 +262,7 @@ CHARGE = Exercise(
         "no_deadline": "Your worker called the bank without a deadline. Each call that hangs then occupies a worker or "
         "one of its threads forever. Pass `timeout`, and treat its expiry like any other error.",
         "dual_write": "Your API was killed between two messages that belong together. The first had taken effect, and "
-        "nothing made up for the second. Record the pledge and the need to charge it in one atomic step, and remove "
+        "nothing made up for the second. Record the pledge and the need to charge it atomically, and remove "
         "that record only when the job is safe elsewhere.",
         **UNFINISHED,
     },
@@ -288,9 +289,9 @@ ANNOUNCE = Exercise(
             "idea",
             ["a pledge is declined", "the bank is down at first, and then loses a response"],
             requirements=[2],
-            question="On which paths through your code is a message published, and what has the bank said on each?",
+            question="On which paths through your code is a message published, and what has the bank returned on each?",
             passage=LOOK_UP,
-            hint="Publish only after a response of the bank that says `approved`, or after you have stored one.",
+            hint="Publish only after the bank has returned `approved`, or after you have stored that result.",
         ),
         "A worker crashes": StagePlan(
             "idea",

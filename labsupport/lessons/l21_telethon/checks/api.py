@@ -8,18 +8,13 @@ from grpc import StatusCode
 
 from labsupport.checks.run import Cited, Named, situation
 from labsupport.lessons.l21_telethon.checks.audit import Audit, Interruption
-from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S
+from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
 from labsupport.lessons.l21_telethon.outside import PENDING, Reply, brief, idl
 
 # A design that joins its fields into one string must survive the usual separators.
 UNUSUAL_DONOR = 'Zoë O\'Neil, "Z": a|b;c'
 MORE_THAN_32_BITS = 5_000_000_000
 CLEARING_COMMANDS = ("FLUSHDB", "FLUSHALL")
-
-
-def preload() -> None:
-    """Import what each of the learner's processes would otherwise import by itself."""
-    import redis  # noqa: F401
 
 
 def altered(pledge: Any, **fields: Any) -> Any:
@@ -187,7 +182,7 @@ class SeveralApis(ApiAudit):
     @situation("two donors race for one ID, at each step of Make", requirement=4)
     def race(self) -> None:
         for interruption in self.each_step("api-1"):
-            with self.excusing_stalls(LEASE_S / 2):  # A design may rely on a lock, which a stall would let expire.
+            with self.in_real_time():  # A design may rely on a lock, which a stall would let expire.
                 self._race_against(interruption)
 
     def _race_against(self, interruption: Interruption) -> None:

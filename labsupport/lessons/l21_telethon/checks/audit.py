@@ -92,12 +92,13 @@ class Audit(Donors):
         earlier = steps.taken or handovers
         return Interruption(pledge, call, held, last_step=earlier[-1] if earlier else None)
 
-    def delay(self, interruption: Interruption, overtaking: Any) -> None:
-        """Release a held message once the other processes have had the time to settle the pledge `overtaking`."""
+    def delay(self, interruption: Interruption, overtaking: Any) -> bool:
+        """Release a held message once others have had the time to settle `overtaking`, and return whether they did."""
         self.processes[interruption.held.event.who].may_crash = True  # Its timeouts may expire meanwhile.
-        if self.waits(lambda: self.is_charged(overtaking), NEXT_STEP_S):
+        if is_overtaken := self.waits(lambda: self.is_charged(overtaking), NEXT_STEP_S):
             self.idle(NEXT_STEP_S / 2)
         interruption.held.release()
+        return is_overtaken
 
     def kill_worker_at_each_step(self, is_done: Callable[[Any], object]) -> Iterator[Interruption]:
         """Yield each repetition of a sweep of worker-1, once that process has been killed and started again."""

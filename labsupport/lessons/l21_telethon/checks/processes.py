@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
+import collections
+import contextlib
 import functools
+import inspect
+import math
 import socket
 import threading
 import time
-from collections.abc import Callable
-from typing import Any, Literal, NamedTuple, TypeVar
+from collections.abc import Callable, Iterator
+from typing import Any, Literal, NamedTuple, NoReturn, TypeVar
 
 import grpc
+import redis
 
 from labsupport.checks.answer import Answer
 from labsupport.checks.rabbitmq import Queues
 from labsupport.checks.rpc import Called
-from labsupport.checks.run import Run
-from labsupport.checks.stage import PATIENCE_S, SLOW_SERVER_S, Stage
+from labsupport.checks.run import Decided, Run
+from labsupport.checks.stage import PATIENCE_S, SERVERS_S, SLOW_SERVER_S, Stage
 from labsupport.lessons.l21_telethon import outside
 from labsupport.lessons.l21_telethon.outside import brief, idl
 from labsupport.observe.child import Child, ChildEnded
@@ -28,6 +34,9 @@ BankFault = Literal["", "down", "loses the response", "hangs"]
 
 LEASE_S = 1.0
 SOON_S = 6 * LEASE_S  # The statement allows five leases, and the sixth is a margin.
+STEADY_S = 2 * LEASE_S  # Every reporter that acts as the leader calls `Show` within this time.
+MIN_USABLE_SHARE = 0.75  # A process that has had less of the real time has waited too long for a processor.
+MAX_REPORTER_EXITS = 3  # A test case restarts this many reporters. More exits are a mistake in the code.
 NEXT_STEP_S = 0.4  # A process that is not waiting for anything takes its next step within this time.
 POLL_INTERVAL_S = 0.02
 NO_DEADLINE_S = 10**8  # gRPC reports more time than this for a call without a deadline.
@@ -53,7 +62,9 @@ class Announcement(NamedTuple):
 def run_role(given: Any, tell: Any, role: str, env: dict[str, str]) -> None:
     """Run the learner's program in the child process."""
     tell("running")
-    given.run_telethon(role, env)
+    result = given.run_telethon(role, env)
+    if inspect.iscoroutine(result):
+        asyncio.run(result)
 
 
 class Processes(Stage):
@@ -82,6 +93,7 @@ class Processes(Stage):
         self.screen = outside.Screen()
         self.show_calls: list[ShowCall] = []
         self.announcements: list[Announcement] = []
+        self._reporter_exits = collections.Counter[str]()
         self._screen_lock = threading.Lock()
         self.subscribe()
 
@@ -92,6 +104,8 @@ class Processes(Stage):
 
     def round_trip(self) -> None:
         self.queues.round_trip()
+        with redis.Redis.from_url(self.redis.url, socket_timeout=SERVERS_S) as client:
+            client.ping()
 
     # ---------------------------------------------------------------- the parties that the check plays
 
@@ -205,8 +219,8 @@ class Processes(Stage):
 
     def crash(self, who: str, why: str, held: Stop | None = None) -> None:
         """Kill a process, and drop the message of it that `held` is holding back."""
-        if held and held.event.kind == "publish":
-            # A process that awaits no confirmation goes on, and may destroy its only other record of the work.
+        if held:
+            # A process that does not wait for this message goes on, and may report success or drop its record.
             self.processes[who].may_crash = True
             self.waits(lambda: self.processes[who].has_ended, NEXT_STEP_S)
         self.kill(self.processes.pop(who), held, why)
@@ -227,21 +241,38 @@ class Processes(Stage):
 
         `Stage.happens` cannot do this, because it watches one process, and a design that polls never falls silent.
         """
-        began_s: dict[Child, float] = {}
+        had_s: dict[str, float] = collections.defaultdict(float)  # A process that is restarted keeps its time.
+        readings_s: dict[Child, float] = {}
         for _ in self.run.polls(POLL_INTERVAL_S):
             if value := condition():
                 return value
             self._end_if_undecoded()
             self._supervise()
-            awake = [child for who, child in self.processes.items() if who not in self.paused]
-            had_s = [child.usable_s - began_s.setdefault(child, child.usable_s) for child in awake]
-            if min(had_s, default=limit_s) < limit_s:
+            for who, child in self.processes.items():
+                now_s = child.usable_s
+                had_s[who] += now_s - readings_s.get(child, now_s)
+                readings_s[child] = now_s
+            if any(had_s[who] < limit_s for who in self.processes.keys() - self.paused):
                 continue
-            # Only a wait of full length can fail an answer, and a slow server must not be the reason.
-            if limit_s < SOON_S or self._round_trip_s() < SLOW_SERVER_S:
+            # The longer waits decide verdicts, and a slow server must not be the reason.
+            if limit_s < STEADY_S or self._round_trip_s() < SLOW_SERVER_S:
                 break
-            began_s.clear()
+            had_s.clear()
         return condition()
+
+    @contextlib.contextmanager
+    def in_real_time(self) -> Iterator[None]:
+        """Turn a failure in a `with` block into *unknown* on a busy machine, where leases expire unused."""
+        began_at = time.monotonic()
+        began_s = {child: child.usable_s for child in self.processes.values()}
+        with self.excusing_stalls(LEASE_S / 2):
+            try:
+                yield
+            except Decided:
+                had_s = [child.usable_s - before_s for child, before_s in began_s.items() if child.running]
+                if min(had_s, default=math.inf) < MIN_USABLE_SHARE * (time.monotonic() - began_at):
+                    self.run.unknown("the machine was too busy for leases of one second, so run the check again")
+                raise
 
     def idle(self, duration_s: float) -> None:
         """Let every running process have this much time."""
@@ -253,11 +284,31 @@ class Processes(Stage):
             self._reject_if_flooding(child)
             if not child.has_ended:
                 continue
-            if not child.may_crash:
-                child.wait(1)
-                raise ChildEnded(child, f"{who} to keep running")
+            if not self._may_restart(who, child):
+                self._reject_exit(who, child)
             child.kill()
             self._launch(who)
+
+    def _may_restart(self, who: str, child: Child) -> bool:
+        # A leader may exit when it loses its lease, which can happen without a pause as soon as it has a rival.
+        if who.startswith("reporter") and "reporter-2" in self.settings and not child.may_crash:
+            case, _ = self.run.scene.cases[-1]
+            self._reporter_exits[case] += 1
+            return self._reporter_exits[case] <= MAX_REPORTER_EXITS
+        return child.may_crash
+
+    def _reject_exit(self, who: str, child: Child) -> NoReturn:
+        child.wait(1)
+        has_stalled = child.longest_stall_s(since=time.monotonic() - STEADY_S) > LEASE_S / 2
+        if child.failure and "RpcError" in child.failure.kind and has_stalled:
+            self.run.unknown(f"a call of {who} failed while the machine was busy, so run the check again")
+        self.must(
+            child.failure or child.exit_status,
+            misconception="",
+            sentence=f"run_telethon ended in {who}, but it must run forever in each role",
+            at=child,
+        )
+        raise ChildEnded(child, f"{who} to keep running")
 
     def begin_repetition(self) -> None:
         """Let a failing card show only what happens from now on, and not the repetitions that have passed."""

@@ -6,11 +6,10 @@ import itertools
 
 from labsupport.lessons.l21_telethon.checks.audit import Audit
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
-from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, SOON_S, ShowCall
+from labsupport.lessons.l21_telethon.checks.processes import SOON_S, STEADY_S, ShowCall
 from labsupport.observe.record.scene import Proof
 
 REPORTERS = ("reporter-1", "reporter-2")
-STEADY_S = 2 * LEASE_S  # Every reporter that acts as the leader calls `Show` within this time.
 
 
 def other_than(reporter: str) -> str:
@@ -71,6 +70,10 @@ class ScreenAudit(Audit):
 
     def must_have_one_caller(self, when: str) -> None:
         """Require that, soon, only one reporter calls `Show` for `STEADY_S`."""
+        with self.in_real_time():
+            self._must_have_one_caller(when)
+
+    def _must_have_one_caller(self, when: str) -> None:
         first = len(self.show_calls)
 
         def is_steady() -> bool:
@@ -83,7 +86,7 @@ class ScreenAudit(Audit):
         has_one_caller = self.waits(is_steady, SOON_S + STEADY_S)
         calls = self.show_calls[first:]
         turns = [who for who, _ in itertools.groupby(call.who for call in calls)]
-        self.must(has_one_caller or len(turns) > 1, misconception="", sentence=f"no reporter kept calling Show {when}")
+        self.must(has_one_caller or len(turns) > 2, misconception="", sentence=f"no reporter kept calling Show {when}")
         if not has_one_caller:
             self.must(
                 False,

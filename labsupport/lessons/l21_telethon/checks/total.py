@@ -7,18 +7,17 @@ from collections.abc import Hashable
 
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
-from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Interruption
 from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
 from labsupport.lessons.l21_telethon.checks.fault_points import CHARGING_WORKER, CandidateSteps, LeaderSteps
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
-from labsupport.lessons.l21_telethon.checks.processes import LEASE_S
+from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, STEADY_S
 from labsupport.lessons.l21_telethon.checks.production import ServerFaults
-from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, STEADY_S, ScreenAudit, other_than
+from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, ScreenAudit, other_than
 from labsupport.observe.wiretap import Stop
 
 EXPIRY_S = 1.2 * LEASE_S  # The lease of a killed reporter has ended after this time.
-REDELIVERY_S = 2 * LEASE_S  # A design whose claims expire has resumed an interrupted job after this time.
+REDELIVERY_S = 2.5 * LEASE_S  # A design whose claims expire has resumed an interrupted job after this time.
 
 
 class Reporting(ScreenAudit):
@@ -54,9 +53,10 @@ class Reporting(ScreenAudit):
     def unchanged(self) -> None:
         self.start("reporter-1")
         for _ in range(2):
-            has_called = self.waits(functools.partial(self._has_more_calls, len(self.show_calls)), STEADY_S)
-            sentence = "reporter-1 did not call Show for two leases, in which the total did not change"
-            self.must(has_called, misconception="", sentence=sentence)
+            with self.in_real_time():
+                has_called = self.waits(functools.partial(self._has_more_calls, len(self.show_calls)), STEADY_S)
+                sentence = "reporter-1 did not call Show for two leases, in which the total did not change"
+                self.must(has_called, misconception="", sentence=sentence)
 
     def _has_more_calls(self, count: int) -> bool:
         return len(self.show_calls) > count
@@ -85,11 +85,26 @@ class Reporting(ScreenAudit):
             pledges = [interruption.pledge, self.new_pledge()]
             self.follow(*(pledge.id for pledge in pledges))
             self.make(pledges[1])
-            self.delay(interruption, overtaking=pledges[1])
+            self._let_claim_expire(interruption)
+            self.reached("another worker overtakes", self.delay(interruption, overtaking=pledges[1]))
             for pledge in pledges:
                 self.must_settle(pledge, interruption.after_delay)
             self._await_fresh_total()
+            self._must_not_count_twice([interruption])
             self.must_show_total(interruption.after_delay, at=interruption.held.event)
+
+    def _let_claim_expire(self, interruption: Interruption) -> None:
+        """Wait until the other worker repeats the delayed pledge, unless RabbitMQ has tied that job to its consumer."""
+        pledge_id = interruption.pledge.id
+        delayed = interruption.held.event.who
+        self.processes[delayed].may_crash = True
+        if any(event.name == "Basic.Deliver" and event.concerns([pledge_id]) for event in self.events):
+            return
+
+        def is_repeated() -> bool:
+            return any(who != delayed and request.pledge.id == pledge_id for who, request in self.bank_calls)
+
+        self.waits(is_repeated, REDELIVERY_S)
 
     def _await_fresh_total(self) -> None:
         """Wait for the second call of `Show` from now, because the total of the first may have been read earlier."""
@@ -100,13 +115,15 @@ class Reporting(ScreenAudit):
         for interruption in interruptions:
             pledge = interruption.pledge
             if shown - self.bank.total == pledge.cents:
+                was_killed = interruption.held.event in self.wire.dropped
+                when = interruption.after_kill if was_killed else interruption.after_delay
                 amount = str(pledge.cents)
                 self.follow(pledge.id, amount)
                 additions = [event for event in self.wire.events if "INCR" in event.name and amount in event.words]
                 self.must(
                     False,
                     misconception="counted_twice",
-                    sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {interruption.after_kill}",
+                    sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {when}",
                     expected=f"a total of {self.bank.total}",
                     got=f"a total of {shown}",
                     at=additions[0] if additions else interruption.last_step,

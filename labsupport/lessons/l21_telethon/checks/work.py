@@ -10,7 +10,6 @@ from grpc import StatusCode
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l21_telethon.checks.api import altered
-from labsupport.lessons.l21_telethon.checks.api import preload as preload
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Audit
 from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S, BankFault
@@ -63,6 +62,7 @@ class Charging(WorkAudit):
     @situation("pledges are repeated and refused", requirement=2)
     def repeated(self) -> None:
         self.start("api-1", "worker-1")
+        self.call("Make", altered(self.new_pledge(), cents=-1))
         pledge = self.follow_new_pledge()
         self.make(pledge)
         self.make(pledge)
@@ -97,10 +97,11 @@ class Charging(WorkAudit):
         self.fail_always(pledge, "down")
         self.make(pledge)
         self.must_reach_bank(pledge)
-        self.idle(OUTAGE_S)
-        self.must_not_claim_result(pledge, self.get(pledge), "while the bank was down")
-        self.recover_bank()
-        self.must_settle(pledge, "after the bank had been down")
+        with self.in_real_time():  # A longer outage would lengthen a worker's backoff.
+            self.idle(OUTAGE_S)
+            self.must_not_claim_result(pledge, self.get(pledge), "while the bank was down")
+            self.recover_bank()
+            self.must_settle(pledge, "after the bank had been down")
 
     @situation("the worker is killed at each step", requirement=4)
     def worker_killed(self) -> None:
@@ -174,12 +175,7 @@ class Charging(WorkAudit):
         self.fail_always(stuck, "hangs")
         self.make(stuck)
         self.must_reach_bank(stuck)
-        self.must(
-            stuck.id not in self.charged_without_deadline,
-            misconception="no_deadline",
-            sentence=f"the call of Charge for {stuck.id} hangs, and has no deadline",
-            at="Charge(",
-        )
+        self._must_have_deadline(stuck)
         self.wire.show(f"check: the donor repeats {stuck.id}")
         self.make(stuck)  # In some designs, this adds a second job, which can occupy the other worker.
         self.idle(NEXT_STEP_S)
@@ -194,6 +190,15 @@ class Charging(WorkAudit):
         self.follow(stuck.id)
         self.recover_bank()
         self.must_settle(stuck, "after its charge had hung")
+        self._must_have_deadline(stuck)
+
+    def _must_have_deadline(self, pledge: Any) -> None:
+        self.must(
+            pledge.id not in self.charged_without_deadline,
+            misconception="no_deadline",
+            sentence=f"a call of Charge for {pledge.id} had no deadline, although the bank can hang",
+            at="Charge(",
+        )
 
 
 class Announcing(WorkAudit):
