@@ -42,7 +42,7 @@ def test_a_lesson_and_a_question_need_the_same_module(code, tmp_path):
     (tmp_path / "helper.py").touch()
     is_needed = code in IMPORTING
     assert ("helper" in [one.package for one in imports.find(code)]) == is_needed
-    assert bool(Text("lessons/21_own.ipynb", code=[code]).uses(["lessons/helper.py"])) == is_needed
+    assert bool(Text("lessons/60_own.ipynb", code=[code]).uses(["lessons/helper.py"])) == is_needed
     assert bool(beside.named(code, beside.listed(tmp_path))) == is_needed
 
 

@@ -32,8 +32,10 @@ PREVIEWS = (
     " runs several Raft groups side by side, and moves data between them while clients keep working",
     " examines how to order events and take snapshots without a shared log",
     " examines how replicas and caches stay consistent when a server fails",
-    " this is the last lesson. If you came here from lesson 09, continue with",
-    ", in which the replicas choose their leader without a view service",
+    " If you came here from lesson 09, continue there.",
+    ", in which you design a whole service on real servers",
+    "This is the last notebook. If you came from lesson 14,"
+    " [15 · Distributed transactions and sagas](15_transactions.ipynb) begins Part II.",
 )
 END = "You have reached the end of this edition's lessons."
 PREPARED = "If this notebook was your preparation for class, continue with {link}."

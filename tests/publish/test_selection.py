@@ -270,14 +270,14 @@ def test_a_picture_that_only_the_instructor_generates_goes_out(course):  # noqa:
 
 def test_a_forks_lesson_goes_out_with_its_checks_once_it_is_released(course, monkeypatch):  # noqa: F811
     first = catalogue.lessons()[0]
-    exercise = dataclasses.replace(first.exercises[0], checked_by="labsupport.lessons.l21_new.checks.ring:Ring")
-    lesson = dataclasses.replace(first, notebook="21_new", exercises=(exercise,))
+    exercise = dataclasses.replace(first.exercises[0], checked_by="labsupport.lessons.l49_new.checks.ring:Ring")
+    lesson = dataclasses.replace(first, notebook="49_new", exercises=(exercise,))
     monkeypatch.setattr(catalogue, "lessons", lambda: (first, lesson))
     monkeypatch.setattr(catalogue, "is_built_in", lambda number: True)
     files = ("__init__.py", "lesson.py", "editions.json", "checks/__init__.py", "checks/ring.py")
-    package = {f"labsupport/lessons/l21_new/{name}" for name in files}
+    package = {f"labsupport/lessons/l49_new/{name}" for name in files}
     restored = "labsupport/lessons/l00_start_here/editions.json"
-    write(course, dict.fromkeys([*package, restored, "labsupport/lessons/l21_new/checks/answer.py"], b""))
-    write(course, {"solutions/21_new.ipynb": notebook(), "README.md": b"[New](lessons/21_new.ipynb)"})
-    assert added(course) == {*package, restored, "lessons/21_new.ipynb"}
-    assert added(course, withheld=["lessons/21_new.ipynb", "lessons/00_start_here.ipynb"]) == {restored}
+    write(course, dict.fromkeys([*package, restored, "labsupport/lessons/l49_new/checks/answer.py"], b""))
+    write(course, {"solutions/49_new.ipynb": notebook(), "README.md": b"[New](lessons/49_new.ipynb)"})
+    assert added(course) == {*package, restored, "lessons/49_new.ipynb"}
+    assert added(course, withheld=["lessons/49_new.ipynb", "lessons/00_start_here.ipynb"]) == {restored}

@@ -110,9 +110,9 @@ def _section(outline: Outline, course: Course) -> str:
         f"**Builds on:** {prerequisites or 'no other lesson'}. **Systems started:** {outline.systems or NOT_STATED}.",
         "**Objectives.** Learners will be able to:",
         outline.objectives or NOT_STATED,
-        "**Readings.**",
-        outline.readings or NOT_STATED,
     ]
+    if outline.readings:
+        paragraphs += ["**Readings.**", outline.readings]
     text = "\n\n".join(paragraphs).replace("](#", f"]({lesson.notebook}.ipynb#")
     return RELATIVE_LINK.sub("](../lessons/", text)
 

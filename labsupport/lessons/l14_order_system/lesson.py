@@ -1,10 +1,10 @@
-"""Lesson 14, Capstone: a fault-tolerant order system with a transactional outbox."""
+"""Lesson 14: a fault-tolerant order system with a transactional outbox."""
 
 from labsupport.checks.exercise import Activity, Exercise, Lesson, Requirement
 from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
-    title="Capstone: a fault-tolerant order system",
+    title="A fault-tolerant order system",
     notebook="14_order_system",
     activities=(
         Activity("test", "Write a test that exposes a lost order"),
