@@ -30,6 +30,14 @@ from tests.support.judging import answer_files, misconception
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 
 
+def teaches(lesson: str) -> bool:
+    """Return whether a lesson, given by its number or its notebook's name, has new material.
+
+    The capstone has none, and so no predictions, key terms, summary, checklist, review questions or readings.
+    """
+    return not lesson.startswith("21")
+
+
 @functools.cache
 def files() -> list[pathlib.Path]:
     """The course's files, without a learner's."""
@@ -224,7 +232,8 @@ def test_every_name_that_a_notebook_takes_from_the_package_is_public(path):
 def test_questions_are_asked_before_and_answered_after_and_both_are_folded(path):
     code = written(path, "code")
     asked, seen = (re.findall(rf'^{word}\("([^"]+)"', "\n".join(code.values()), re.M) for word in ("predict", "saw"))
-    assert len(asked) >= 3 and asked == seen
+    assert asked == seen
+    assert len(asked) >= 3 or not teaches(path.stem)
     # A collapsed cell shows its first line.
     assert all(text.startswith("# Run this cell to ") for text in code.values() if conversion.QUESTION.search(text))
     if path.parent.name == "lessons":
@@ -264,6 +273,9 @@ def test_a_client_that_comes_with_its_system_is_not_imported_before_one_was_star
 
 
 every_solved_notebook = pytest.mark.parametrize("path", notebooks("solutions"), ids=lambda path: path.stem)
+every_teaching_notebook = pytest.mark.parametrize(
+    "path", [path for path in notebooks("solutions") if teaches(path.stem)], ids=lambda path: path.stem
+)
 
 
 @every_solved_notebook
@@ -276,7 +288,7 @@ def test_a_reference_solution_has_about_as_many_lines_as_its_statement_says(path
             assert len(lines) == pytest.approx(stated, rel=0.25, abs=2), cell["id"]
 
 
-@every_solved_notebook
+@every_teaching_notebook
 def test_saw_reports_a_result_of_the_run_and_not_a_constant(path):
     trees = [ast.parse(code) for code in written(path, "code").values() if not code.startswith("%%")]
     calls = [node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.Call)]
@@ -285,7 +297,7 @@ def test_saw_reports_a_result_of_the_run_and_not_a_constant(path):
     assert [name for name, result in results.items() if not bound_and_read(result)[1]] == []
 
 
-@every_solved_notebook
+@every_teaching_notebook
 def test_a_lesson_ends_with_key_terms_and_a_production_checklist(path):
     headings = re.findall(r"^## (.+)$", "\n".join(written(path, "markdown").values()), re.M)
     assert {"Summary", "Key terms", "Production checklist", "Review questions", "Further reading"} <= set(headings)
@@ -342,7 +354,7 @@ def singular(term: str) -> str:
     return re.sub(r"(?:ies|y|es|e|s)\b", "", term.lower().replace("`", ""))
 
 
-@every_solved_notebook
+@every_teaching_notebook
 def test_the_text_introduces_every_key_term(path):
     assert key_terms(path)
     assert key_terms(path) - terms_in_bold(path) == set()

@@ -1,4 +1,4 @@
-"""The capstone leaves the reliable publisher to the learner, and its live shop shows only real losses."""
+"""Lesson 14 leaves the reliable publisher to the learner, and its live shop shows only real losses."""
 
 import random
 from unittest.mock import MagicMock

@@ -9,7 +9,7 @@ import pytest
 
 from labsupport.instructor.edition import glossary
 from tests.lessons.test_sittings import LESSONS, sittings
-from tests.test_tidy import ROOT, key_terms, singular
+from tests.test_tidy import ROOT, key_terms, singular, teaches
 
 BOX = re.compile(r"<details>.*?</details>", re.DOTALL)
 every_lesson = pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_a_title_cell_has_only_the_opening_the_question_the_objectives_the_time_
     assert [text for text in paragraphs if not text.startswith(openings)] in ([], [paragraphs[1]])
 
 
-@pytest.mark.parametrize("lesson", NUMBERED)
+@pytest.mark.parametrize("lesson", list(filter(teaches, NUMBERED)))
 def test_a_lesson_has_no_fewer_review_questions_than_objectives(lesson):
     objectives = re.findall(r"^- ", cells(lesson)[0]["source"], re.MULTILINE)
     review = visible_prose(lesson).partition("## Review questions")[2].partition("\n## ")[0]

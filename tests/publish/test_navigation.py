@@ -214,7 +214,9 @@ def test_rerouting_removes_our_previews_and_keeps_what_an_instructor_added():
     for lesson, ending in zip(lessons, endings, strict=True):
         text = rerouted(lesson, "next", f"{ending} {added}")
         assert added in text
-        assert re.findall(r"(\d\d)_\w+\.ipynb", text) == ["00"]
+        related = {"14": ["21"], "20": ["10"]}.get(lesson.number, [])  # What is said of these holds on any route.
+        assert re.findall(r"(\d\d)_\w+\.ipynb", text) == [*related, "00"]
+        assert not re.search(r"If you came|last notebook", text)
 
 
 @pytest.mark.parametrize("cell_id", ["next", "5f3a"])

@@ -12,6 +12,7 @@ from labsupport.instructor.edition import outlines, planning, release
 from labsupport.instructor.grading.policy.file import PolicyFile
 from labsupport.instructor.grading.reports import summary
 from labsupport.lessons import catalogue
+from tests.test_tidy import teaches
 
 PAGE = (ROOT / planning.PAGE).read_text("utf-8")
 TOUR_HOURS = 0.5
@@ -48,10 +49,17 @@ def test_the_page_is_current(tmp_path):
 @pytest.mark.parametrize("number", LESSONS)
 def test_a_lesson_states_everything_that_the_page_shows(number):
     outline = OUTLINES[number]
-    assert outline.objectives and outline.readings and outline.systems
+    assert outline.objectives and outline.systems
+    assert bool(outline.readings) == teaches(number)
     assert 1 <= outline.hours.low < outline.hours.high <= 25
     assert outline.prerequisites or number == "00"
     assert all(prerequisite < number for prerequisite in outline.prerequisites)
+
+
+def test_the_websites_outlines_have_no_empty_part():
+    page = planning.outlines_page()
+    assert planning.NOT_STATED not in page
+    assert page.count("**Readings.**\n\n- ") == page.count("**Readings.**") == sum(map(teaches, LESSONS))
 
 
 def test_an_outline_has_the_values_in_the_notebook():

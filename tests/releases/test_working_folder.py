@@ -28,5 +28,8 @@ def test_an_update_gives_the_current_lessons_with_all_answers(tmp_path):
     for path in solved:
         current = sources(locations.COURSE / "lessons" / path.name)
         assert sources(new / "lessons" / path.name) == current | sources(path, "exercise")
+    added = "lessons/21_telethon.ipynb"
+    assert sources(new / added) == sources(locations.COURSE / added)
+    assert (new / "lessons/idl/telethon.proto").is_file()
     progress = "lessons/.lab-progress.jsonl"
     assert (new / progress).read_bytes() == (old / progress).read_bytes()
