@@ -8,8 +8,10 @@ import re
 
 import pytest
 
+from labsupport.instructor.edition import outlines
 from labsupport.lessons import catalogue
 from tests.support import given
+from tests.test_tidy import teaches
 
 # A hint marks code with backticks, or else by its form: snake_case, CamelCase or a call.
 CODE = re.compile(r"`[^`]+`|\w+_\w+|\b[A-Z][a-z]+[A-Z]\w+|\w+(?=\()")
@@ -17,7 +19,13 @@ STRING = re.compile(r'b?"[^"]*"')
 NAME = re.compile(r"\b[A-Za-z_]\w*")
 PYTHON = {*dir(builtins), *keyword.kwlist}
 # These hints make up an example's data, or introduce a name of a library.
-INTRODUCED = {"12.2": {"content_type", "customer"}, "14.1": {"delivery_mode"}, "15.2": {"billing"}, "15.3": {"spawn"}}
+INTRODUCED = {
+    "12.2": {"content_type", "customer"},
+    "14.1": {"delivery_mode"},
+    "15.2": {"billing"},
+    "15.3": {"spawn"},
+    "21.1": {"PledgesServicer", "add_PledgesServicer_to_server"},
+}
 
 
 @functools.cache
@@ -28,6 +36,8 @@ def names_in(notebook):
 
 def missing_names(hint, lesson):
     cited = [catalogue.lesson(number) for number in re.findall(r"[Ll]esson (\d\d)", hint)]
+    if not teaches(lesson.number):
+        cited += map(catalogue.lesson, outlines.read(lesson).prerequisites)
     names = {name for code in CODE.findall(hint) for name in NAME.findall(STRING.sub("", code))}
     return names.difference(PYTHON, *(names_in(one.notebook) for one in (lesson, *cited)))
 
