@@ -267,6 +267,15 @@ def test_a_rejected_folder_leaves_the_course_as_it_was(tmp_path):
     assert catalogue.extra_checks() is None
 
 
+def test_a_forks_lesson_whose_number_the_course_has_taken_is_reported(tmp_path, monkeypatch):
+    for name in ("l20_replication", "l21_ours", "l21_telethon"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "lesson.py").touch()
+    monkeypatch.setattr(catalogue, "BUILT_IN", tmp_path)
+    with pytest.raises(LearnerError, match="l21_ours and l21_telethon"):
+        catalogue.lesson_modules.__wrapped__()
+
+
 @pytest.mark.parametrize(
     ("answer", "expected"),
     [

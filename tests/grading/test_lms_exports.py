@@ -175,6 +175,12 @@ def test_a_column_that_the_gradebook_lacks_keeps_the_title_of_the_first_release(
     assert set(canvas.COLUMN_TITLES) <= {lesson.number for lesson in catalogue.lessons()}
 
 
+def test_a_column_with_lesson_14s_former_title_is_filled(tmp_path):
+    title = "Capstone: a fault-tolerant order system (7)"
+    done = run(tmp_path, CANVAS_TWO, "--lesson", "14", listed=gradebook(title), modules=catalogue.lesson_modules())
+    assert done.rows("canvas_14.csv")[0][5:] == [title]
+
+
 def test_the_instructor_must_choose_between_several_matching_columns(tmp_path):
     listed = gradebook("Lesson 00 (1),Lesson 00 retake (2)", "5,5")
     done = run(tmp_path, CANVAS_TWO, listed=listed)
