@@ -107,7 +107,9 @@ def test_a_check_names_only_misconceptions_that_its_exercise_lists(exercise):
     trees = [parse(path) for path in modules_of(exercise)]
     parameters = framework_parameters() | id_parameters(trees)
     used = {name for tree in trees for name in ids_in(tree, parameters)}
-    assert used - exercise.misconceptions.keys() == set()
+    # The capstone's milestones share their audit, which drops a diagnosis that the current one does not list.
+    sharing = catalogue.lesson("21").exercises if exercise.id.startswith("21.") else [exercise]
+    assert used.difference(*(one.misconceptions for one in sharing)) == set()
     assert used, "no ID was found, so this test cannot read the check"
 
 
