@@ -15,6 +15,7 @@ ROLES = {
     "Contributing": "bench",
 }
 INSTRUCTORS_COMMANDS = (*ROLES["Teaching and grading"].split(), "site", "grade-worker")
+DEVELOPERS_COMMANDS = ("test", "bench")
 EXIT_STATUSES = {
     "0": "success",
     "1": "something failed, or a mark needs your decision",

@@ -95,9 +95,7 @@ def write_starter(lesson: Lesson, path: Path) -> None:
         )
     notebook = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
     if not notebook.exists():
-        raise LearnerError(
-            f"Lesson {lesson.number} is not in your copy of the course.", do="run `update` once it has been released"
-        )
+        raise catalogue.not_in_this_copy(lesson)
     cells = json.loads(notebook.read_text("utf-8"))["cells"]
     sources = ["".join(cell["source"]).strip() for cell in cells if "exercise" in cell["metadata"].get("tags", [])]
     try:
@@ -108,6 +106,9 @@ def write_starter(lesson: Lesson, path: Path) -> None:
 
 
 def _project_file(lesson: Lesson) -> Path:
+    has_file = bool(lesson.project_file) and locations.course_file(lesson.project_file).exists()
+    if catalogue.is_withheld(lesson) and not has_file:
+        raise catalogue.not_in_this_copy(lesson)
     if not lesson.project_file:
         raise LearnerError(
             f"{catalogue.label(lesson)} is not a project, so it has no default file.",

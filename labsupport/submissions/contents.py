@@ -6,12 +6,14 @@ import dataclasses
 from collections.abc import Collection
 from typing import NamedTuple
 
+from labsupport.checks.answer_files import MAX_MODULES
 from labsupport.submissions.assemble import Assembled
 from labsupport.submissions.notebooks import Defect
 from labsupport.submissions.written import WrittenAnswer
 from labsupport.submissions.written_cells import AddedCell
 
 MAX_VERSIONS = 10  # At most this many notebooks are graded per learner and lesson.
+TOO_MANY_MODULES = f"the submission has more Python files than the limit of {MAX_MODULES}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,6 +81,7 @@ class FileContents:
         members: The files in a listed archive, in their stored order. It is None if the archive is unreadable.
         digest: The SHA-256 of its bytes, or an empty string if they were not read.
         unread: The names of some files in it that were not read, Python files first.
+        omitted: Why each of its other Python files was not read, by the same paths as in `modules`.
         is_provisional: Whether the machine may have caused the refusal, so that the next run reads the file again.
         stops, damaged_stops: Its notebooks of the tour. The reader does not know whether the term assigns them, so
             `refused` lists them too, and they count only after `with_stops`.
@@ -93,6 +96,7 @@ class FileContents:
     is_provisional: bool = False
     stops: tuple[ParsedNotebook, ...] = ()
     damaged_stops: tuple[Refusal, ...] = ()
+    omitted: dict[str, str] = dataclasses.field(default_factory=dict)
 
     def with_stops(self, assigned: Collection[str]) -> FileContents:
         """Return the contents in which the tour's notebooks with these numbers are lessons like any other."""

@@ -25,6 +25,7 @@ from labsupport.submissions.file_names import printable
 from labsupport.submissions.reasons import Kind, Reason
 
 A = TypeVar("A", Assembled, Attempt)
+MAX_OMISSIONS = 3  # An answer's notes name at most this many files that were not read.
 
 
 class Located(Protocol):
@@ -99,11 +100,15 @@ def link(submitted: Mapping[F, FileContents]) -> list[Work[F]]:
     modules: dict[str, str] = {}
     works = []
     unread: list[str] = []
+    omitted: dict[str, str] = {}
     for file, contents in submitted.items():
         modules |= {_path(file, inner): source for inner, source in contents.modules.items()}
         works += [Work(file, _path(file, parsed.path), parsed) for parsed in contents.notebooks]
         unread += contents.unread
+        omitted |= {_path(file, inner): why for inner, why in contents.omitted.items()}
     works = [_linked(work, modules) for work in works]
+    if omitted:
+        works = [_with_omissions(work, modules, omitted) for work in works]
     lessons = {work.parsed.lesson for work in works if not work.parsed.is_python_file}
     works = [work for work in works if not any(_is_part_of(work, other, modules, lessons) for other in works)]
     used = {text for work in works for text in work.sources} | {modules.get(work.path) for work in works}
@@ -144,6 +149,26 @@ def _linked(work: Work[F], submitted: Mapping[str, str]) -> Work[F]:
         if answer.checked_file:
             answer = _with_checked_file(answer, work, modules)
         answers.append(answer)
+    return work.answering(answers)
+
+
+def about_omitted(path: str, why: str) -> str:
+    """Return the note for an answer that refers to a Python file which the grader has not read."""
+    return f"the grader did not read {printable(posixpath.basename(path))}, because {why}"
+
+
+def _with_omissions(work: Work[F], modules: Mapping[str, str], omitted: Mapping[str, str]) -> Work[F]:
+    """Add a note to each answer for the `omitted` files that it would have got. No mark depends on a note."""
+    # Each omitted file takes part in the search with a placeholder as its text.
+    notes = {f"\0{number}": about_omitted(path, why) for number, (path, why) in enumerate(omitted.items())}
+    submitted = {**modules, **dict(zip(omitted, notes, strict=True))}
+    beside = {answer_files.as_python_file(path): text for path, text in submitted.items()}
+    answers = []
+    for answer in work.parsed.exercises:
+        code = "\n".join([*(part.source for part in answer.parts), *answer.files.values()])
+        needed = answer_files.needed(code, beside, posixpath.dirname(work.path))
+        own = [notes[text] for text in needed.values() if text in notes]
+        answers.append(dataclasses.replace(answer, problems=(*own[:MAX_OMISSIONS], *answer.problems)))
     return work.answering(answers)
 
 

@@ -31,7 +31,7 @@ from labsupport.errors import LearnerError, disk_errors_explained
 from labsupport.files import write_atomically
 from labsupport.lessons import catalogue, route
 from labsupport.questions.question import BY_HAND, Question
-from labsupport.submissions import advice, linked_files, linking, notebooks, renamed
+from labsupport.submissions import advice, linked_files, linking, notebooks, renamed, spare_copies
 from labsupport.submissions.archives import PACK_SIGNATURE
 from labsupport.submissions.assemble import Assembled, Pristine
 from labsupport.submissions.backed_up import OWN_VERSIONS
@@ -60,7 +60,7 @@ class _Search(NamedTuple):
     Attributes:
         chosen: The files that the learner has named, or else the lesson's notebooks. They are packed in any case.
         folders: The folders that may hold project files and modules.
-        left_out: The copies that may have other answers, but cannot be packed, each with the reason.
+        left_out: The copies with answers, text or pictures of their own that are not packed, each with the reason.
     """
 
     chosen: list[Path]
@@ -222,6 +222,8 @@ def learners_pristine(lesson: Lesson) -> Pristine:
         document = notebooks.parse(original)
         return Pristine.of_cells(lesson, document.cells, document.prose)
     given = catalogue.notebook_folder(lesson) / f"{lesson.notebook}.ipynb"
+    if catalogue.is_withheld(lesson):
+        raise catalogue.not_in_this_copy(lesson)
     # Learners have no second copy of an instructor's own lesson, so every exercise cell counts as an answer.
     try:
         document = notebooks.parse(given.read_bytes())
@@ -273,7 +275,20 @@ def _select(reader: Reader, name: str, named: Sequence[Path], packed_numbers: Se
         files.add(path)
         if work.hand_in.path.endswith(".ipynb"):
             own_notebooks[path] = lessons[work.parsed.lesson]
-    return _Selection(files=files, notebooks=own_notebooks, left_out=search.left_out)
+    return _Selection(files=files, notebooks=own_notebooks, left_out=search.left_out | _omitted(works, contents))
+
+
+def _omitted(works: Sequence[linking.Work[OwnFile]], contents: Mapping[OwnFile, FileContents]) -> dict[Path, str]:
+    """Return the modules that the answers need and that the grader would not read, each with the reason."""
+    notes = set()
+    for work in works:
+        notes.update(*(answer.problems for answer in work.parsed.exercises))
+    found = {}
+    for file, own in contents.items():
+        for why in own.omitted.values():
+            if linking.about_omitted(file.path, why) in notes:
+                found[Path(file.path)] = why
+    return found
 
 
 def _search_named(name: str, named: Sequence[Path]) -> _Search:
@@ -308,7 +323,7 @@ def _search_working_folder(lessons: Sequence[Lesson]) -> _Search:
         for place in places:
             found = renamed.notebooks_of(pristine, place, elsewhere)
             chosen += found.notebooks
-            left_out |= found.left_out
+            left_out |= spare_copies.worth_naming(lesson, found) | found.left_out
             if found.notebooks:
                 break
     return _Search(chosen=chosen, folders=[working_folder, *(path.parent for path in chosen)], left_out=left_out)

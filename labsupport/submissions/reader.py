@@ -15,6 +15,7 @@ import functools
 import hashlib
 import importlib.util
 import io
+import itertools
 import os
 import pickle
 import posixpath
@@ -46,7 +47,7 @@ from labsupport.submissions import (
 from labsupport.submissions.added_cells import code_answers
 from labsupport.submissions.archives import SKIPPED, Archive
 from labsupport.submissions.assemble import EXERCISE_CELL_SCORE, Assembled, Pristine
-from labsupport.submissions.contents import FileContents, FileRequest, ParsedNotebook, Refusal
+from labsupport.submissions.contents import TOO_MANY_MODULES, FileContents, FileRequest, ParsedNotebook, Refusal
 from labsupport.submissions.notebooks import MAX_FILE_BYTES, Cell, Defect, Unreadable, refuse_if_too_large
 from labsupport.submissions.written import read_written, to_mark
 from labsupport.submissions.written_cells import Shrinker
@@ -54,6 +55,7 @@ from labsupport.submissions.written_cells import Shrinker
 MAX_ARCHIVE_DEPTH = 3  # Archives may be nested this deeply.
 MAX_NOTEBOOKS = 75  # At most this many notebooks are read from one submission.
 MAX_UNREAD_NAMES = 5
+MAX_OMITTED_MODULES = 500  # At most this many of the Python files that were not read are remembered.
 MAX_PATH_LENGTH = 500  # A Python file with a longer path in an archive is not read.
 CELL_ID = re.compile(rb'"(?:grade_)?id": ?"([\w-]{1,64})"')
 TITLE_BYTES = 400  # A notebook's title is within this many bytes of the start of its file.
@@ -125,6 +127,7 @@ class _Found:
     modules: dict[str, str] = dataclasses.field(default_factory=dict)
     digest: str = ""
     unread: list[str] = dataclasses.field(default_factory=list)
+    omitted: dict[str, str] = dataclasses.field(default_factory=dict)
     stops: list[ParsedNotebook] = dataclasses.field(default_factory=list)
     damaged_stops: list[Refusal] = dataclasses.field(default_factory=list)
 
@@ -187,6 +190,7 @@ class Reader:
             unread=tuple(unread),
             stops=tuple(found.stops),
             damaged_stops=tuple(found.damaged_stops),
+            omitted=dict(itertools.islice(found.omitted.items(), MAX_OMITTED_MODULES)),
         )
 
     def close(self) -> None:
@@ -238,10 +242,13 @@ class Reader:
             archive = Archive(io.BytesIO(data))
             names = [name for name in archive.sizes if not set(PurePosixPath(name).parts) & SKIPPED]
             modules = [name for name in names if answer_files.is_module(name) and len(name) <= MAX_PATH_LENGTH]
-            modules = sorted(modules, key=projects.priority)[: answer_files.MAX_MODULES]
+            by_priority = sorted(modules, key=projects.priority)
+            modules = by_priority[: answer_files.MAX_MODULES]
             earlier = len(found.notebooks)
             for inner in modules:
                 self._take_module(found, functools.partial(archive.read, inner), inner, posixpath.join(path, inner))
+            for inner in by_priority[answer_files.MAX_MODULES :]:
+                found.omitted[posixpath.join(path, inner)] = TOO_MANY_MODULES
             candidates = _likely_notebooks(names, archive.kind, has_project=len(found.notebooks) > earlier)
             others = sorted(set(names) - {*modules, *candidates})
             found.unread += [name for name in others if not posixpath.basename(name).startswith(".")]
@@ -339,6 +346,7 @@ class Reader:
                 found.refused.append(Refusal(PurePosixPath(name).name, why, lesson.number, Defect.PROJECT_FILE))
             else:
                 found.unread.append(name)
+                found.omitted[path] = str(error) or type(error).__name__
             return
         self._bound_caches(len(source))
         found.modules[path] = source

@@ -31,10 +31,15 @@ DAMAGED = "it cannot be read"
 
 
 class Selection(NamedTuple):
-    """The notebooks that stand for a lesson, its own first, and why any other copy with answers is left out."""
+    """The notebooks that stand for a lesson, its own first, and why any other copy with answers is left out.
+
+    Attributes:
+        spare: The remaining copies, in which no further answer was found.
+    """
 
     notebooks: list[Path]
     left_out: dict[Path, str]
+    spare: list[Path]
 
 
 def notebooks_of(pristine: Pristine, folder: Path, elsewhere: Collection[Path] = ()) -> Selection:
@@ -49,7 +54,7 @@ def notebooks_of(pristine: Pristine, folder: Path, elsewhere: Collection[Path] =
     outside = [path for path in elsewhere if folder not in path.parents and path not in newest_first]
     outside = [path for path in outside if has_exercise(pristine.lesson, path)]
     if not newest_first and not outside:
-        return Selection(chosen, {})
+        return Selection(chosen, {}, [])
     known = [_answers(pristine, path) or set() for path in chosen]
     left_out = {}
     for path in newest_first:
@@ -69,7 +74,8 @@ def notebooks_of(pristine: Pristine, folder: Path, elsewhere: Collection[Path] =
     for path in outside:
         if (answers := _answers(pristine, path)) and not any(answers <= others for others in known):
             left_out[path] = f"it is not in {folder.name}/; if its answers are yours, move it there"
-    return Selection(chosen, left_out)
+    spare = [path for path in (*newest_first, *outside) if path not in chosen and path not in left_out]
+    return Selection(chosen, left_out, spare)
 
 
 def copies(lesson: Lesson, folder: Path) -> Iterator[Path]:

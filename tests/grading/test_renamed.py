@@ -7,9 +7,10 @@ import zipfile
 
 import nbformat
 import pytest
-from nbformat.v4 import new_code_cell, new_notebook
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from labsupport import cli, environment, locations
+from labsupport.documents import additions, versions
 from labsupport.lessons import catalogue
 from labsupport.notebook_tests import answers
 from tests.grading import downloads
@@ -145,6 +146,61 @@ def test_a_copy_outside_lessons_is_named_and_one_with_another_module_is_packed(l
         save_version(lessons, f"{folder}/{NOTEBOOKS['00.1']}", number, **{"x-00-1": answer})
     _, printed = pack(capsys)
     assert "lessons/try 2/config.py" in printed and f"Left out my work/{NOTEBOOKS['00.1']}" in printed
+
+
+def add_note(path, text, pasted=""):
+    whole = nbformat.read(path, 4)
+    whole.cells.append(new_markdown_cell(text, attachments={"a.png": {"image/png": pasted}} if pasted else {}))
+    nbformat.write(whole, path)
+
+
+def left_out(capsys):
+    status, printed = pack(capsys)
+    assert status == 0
+    return [line.split(",")[0].removeprefix("Left out ") for line in printed.splitlines() if "Left out" in line]
+
+
+@pytest.mark.parametrize("folder", ["lessons/old", "elsewhere"])
+@pytest.mark.parametrize("difference", ["none", "spacing", "text", "text without answer", "linked", "pasted"])
+def test_a_copy_without_other_answers_is_named_if_it_has_text_or_a_picture_of_its_own(
+    lessons, capsys, folder, difference
+):
+    original = lessons / NOTEBOOKS["00.1"]
+    copy = lessons.parent / folder / "copy.ipynb"
+    copy.parent.mkdir()
+    note = "My notes: ![](sketch.png) ![](attachment:a.png)"
+    save(original, "00.1", "right")
+    add_note(original, note, pasted="AAAA")
+    original.with_name("sketch.png").write_text("first")
+    save(copy, "00.1", "blank" if difference == "text without answer" else "right")
+    add_note(copy, f" {note}\n" if difference == "spacing" else note, "BBBB" if difference == "pasted" else "AAAA")
+    copy.with_name("sketch.png").write_text("second" if difference == "linked" else "first")
+    if difference.startswith("text"):
+        add_note(copy, "A further thought")
+    assert left_out(capsys) == ([] if difference in ("none", "spacing") else [f"{folder}/copy.ipynb"])
+    assert packed("00") == {original.name, "sketch.png"}
+
+
+def test_the_courses_own_text_in_a_copy_is_not_named(lessons, capsys, monkeypatch):
+    save(lessons / NOTEBOOKS["00.1"], "00.1", "right")
+    for name in ("blank.ipynb", "earlier.ipynb"):
+        save(lessons / name, "00.1", "blank")
+    add_note(lessons / "earlier.ipynb", "An earlier wording")
+    released = {"intro": versions.cell_digest({"cell_type": "markdown", "source": "An earlier wording"})}
+    monkeypatch.setattr(additions, "editions_of", lambda notebook: [released])
+    assert left_out(capsys) == []
+
+
+@pytest.mark.parametrize("is_imported", [False, True])
+def test_a_module_that_is_too_large_is_named_if_an_answer_imports_it(lessons, capsys, is_imported):
+    right = sources(given.ROOT / "solutions" / NOTEBOOKS["00.1"])["x-00-1"]
+    save_version(
+        lessons, NOTEBOOKS["00.1"], 1, **{"x-00-1": f"import big\n{right}\n    a = big.A" if is_imported else right}
+    )
+    (lessons / "big.py").write_text("#" * 100_001)
+    status, printed = pack(capsys)
+    assert status == is_imported
+    assert ("lessons/big.py, because the file has 100,001 bytes, and the limit is 100,000" in printed) == is_imported
 
 
 def test_pack_takes_the_newest_copies_that_the_grader_reads_and_names_the_rest(lessons, capsys):

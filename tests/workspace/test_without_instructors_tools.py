@@ -53,3 +53,15 @@ def test_a_learner_can_solve_check_and_hand_in_an_exercise(course):
 @pytest.mark.parametrize("command", overview.INSTRUCTORS_COMMANDS)
 def test_an_instructors_command_says_where_to_find_it(course, command):
     assert "run it in a clone of the course's repository" in run(course, command, "--help", status=2)
+
+
+@pytest.mark.parametrize("command", overview.DEVELOPERS_COMMANDS)
+def test_a_developers_command_names_the_learners_own(course, command):
+    (course / "tests").mkdir(exist_ok=True)  # A learner may have such a folder.
+    printed = run(course, command, status=2)
+    assert "labsupport doctor`" in printed and "labsupport pytest`" in printed
+
+
+@pytest.mark.parametrize("words", ["pack 00 17", "check 17", "check 17 --starter"])
+def test_a_lesson_that_was_not_handed_out_is_reported_as_such(course, words):
+    assert "Lesson 17 is not in your copy of the course." in run(course, *words.split(), status=2)

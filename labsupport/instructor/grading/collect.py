@@ -20,7 +20,7 @@ from labsupport.lessons.catalogue import name_of
 from labsupport.questions.question import Question, is_written
 from labsupport.submissions import advice, backed_up, linking, projects, records
 from labsupport.submissions.assemble import Assembled, Pristine
-from labsupport.submissions.contents import MAX_VERSIONS, FileContents, FileRequest, Refusal
+from labsupport.submissions.contents import MAX_VERSIONS, TOO_MANY_MODULES, FileContents, FileRequest, Refusal
 from labsupport.submissions.file_names import printable
 from labsupport.submissions.notebooks import Defect
 from labsupport.submissions.reasons import about, joined
@@ -128,7 +128,7 @@ def parse(
     by_owner: dict[Owner, dict[HandIn, FileContents]] = {}
     for one in found:
         if not (one.lms and one.lms.is_receipt) or one in contents:
-            by_owner.setdefault(one.owner, {})[one] = contents.get(one) or FileContents(unread=(_own_path(one),))
+            by_owner.setdefault(one.owner, {})[one] = contents.get(one) or _unread(one)
     if knows_backups:
         by_owner = {owner: backed_up.without_spares(submitted) for owner, submitted in by_owner.items()}
         contents = {one: by_owner[one.owner][one] for one in contents}
@@ -145,7 +145,15 @@ def parse(
     return notebooks, refused
 
 
+def _unread(file: HandIn) -> FileContents:
+    """Return the contents of a file that was not read. For a Python file, only the limit can be the reason."""
+    path = _own_path(file)
+    return FileContents(unread=(path,), omitted={"": TOO_MANY_MODULES} if answer_files.is_module(path) else {})
+
+
 def _refusals(file: HandIn, contents: FileContents, reasons: Sequence[Refusal]) -> list[Refused]:
+    # The limit comes first, because the learner's real notebook may be among those that were not read.
+    reasons = sorted(reasons, key=lambda reason: reason.defect is not Defect.TOO_MANY_NOTEBOOKS)
     refused = [
         Refused(file, printable(name), joined([why, advice.for_refusal(name, defect)]), lesson, contents.digest, defect)
         for name, why, lesson, defect in reasons[:MAX_REFUSALS]
