@@ -11,6 +11,7 @@ import pytest
 from labsupport.documents import edition_files, links, pages, shipped
 from labsupport.errors import LearnerError
 from labsupport.instructor.edition import edition, missing, selection
+from labsupport.instructor.edition.shelf import Shelf
 from labsupport.lessons import catalogue
 from tests.publish.editing import append, text_cell
 from tests.publish.test_edits import SOLVED, course  # noqa: F401
@@ -228,6 +229,40 @@ def test_the_list_names_only_files(course, line):  # noqa: F811
     write(course, {"lessons/data/a.csv": b"", selection.LIST: line.encode()})
     with pytest.raises(LearnerError, match="not one of your files"):
         added(course)
+
+
+COMPOSED = "docs/caf\u00e9.pdf"
+DECOMPOSED = "docs/cafe\u0301.pdf"
+
+
+def listed_in(folder, data, *names):
+    write(folder, dict.fromkeys(names, b"") | {selection.LIST: data})
+    return selection.listed(Shelf(folder))
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("name", [COMPOSED, DECOMPOSED])
+@pytest.mark.parametrize("line", [COMPOSED, DECOMPOSED, f'"{COMPOSED}"', ".\\docs\\caf\u00e9.pdf"])
+def test_the_list_may_come_from_any_computer(tmp_path, encoding, name, line):
+    data = f"# Ours\r\n{line}\r\ndocs\\learning.md\r\n".encode(encoding)
+    assert listed_in(tmp_path, data, name, "docs/cafe.pdf") == {name}
+
+
+def test_a_list_in_a_code_page_is_refused_only_for_a_name_that_cannot_be_read(tmp_path):
+    assert listed_in(tmp_path, "# Caf\u00e9\ndocs/a.pdf".encode("cp1252"), "docs/a.pdf") == {"docs/a.pdf"}
+    with pytest.raises(LearnerError, match="is not in UTF-8"):
+        listed_in(tmp_path, COMPOSED.encode("cp1252"), COMPOSED)
+
+
+def test_of_two_names_that_look_alike_the_list_takes_only_an_exact_one(tmp_path):
+    shelf = Shelf(tmp_path)
+    shelf.paths = {COMPOSED: [], DECOMPOSED: []}  # Some file systems cannot hold both.
+    for name in shelf.paths:
+        write(tmp_path, {selection.LIST: name.encode()})
+        assert selection.listed(shelf) == {name}
+    write(tmp_path, {selection.LIST: f'"{COMPOSED}"'.encode()})
+    with pytest.raises(LearnerError, match="fits 2 of your files"):
+        selection.listed(shelf)
 
 
 @pytest.mark.parametrize("ending", ["\n", "\r\n", "\r", " \n"])

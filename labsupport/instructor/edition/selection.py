@@ -11,6 +11,7 @@ from __future__ import annotations
 import functools
 import json
 import re
+import unicodedata
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
@@ -253,18 +254,45 @@ def listed(shelf: Shelf) -> set[str]:
         LearnerError: A line is not the name of an added file.
     """
     names = set()
+    given_anyway = shipped.listed() - shelf.paths.keys()
     for path in filter(Path.is_file, (root / LIST for root in shelf.roots)):
-        for line in map(str.strip, path.read_text("utf-8-sig", "replace").splitlines()):
-            name = line.removeprefix("./")
-            if name in shelf.paths:
-                names.add(name)
-            elif line and not line.startswith("#") and name not in shipped.listed():
-                raise LearnerError(
-                    f"{path} names {line!r}, which is not one of your files, so nothing was handed out.",
-                    cause="the file has moved, or this is a folder, a pattern, a link, a hidden file or a lesson",
-                    do="save each file in lessons/, and name one on each line, as in lessons/data/trace.csv",
-                )
+        data = path.read_bytes()
+        text = data.decode(json.detect_encoding(data), "replace")  # A comment may be in any encoding.
+        for line in map(str.strip, text.splitlines()):
+            if line and not line.startswith("#") and _normalized(line) not in given_anyway:
+                names.add(_file_named(line, path, shelf))
     return names
+
+
+def _normalized(name: str) -> str:
+    """Return a path without what depends on the computer: quotation marks, backslashes and decomposed accents."""
+    return unicodedata.normalize("NFC", name.strip("\"'").replace("\\", "/").removeprefix("./"))
+
+
+def _file_named(line: str, path: Path, shelf: Shelf) -> str:
+    """Return the one added file that a line of the list `path` names, or raise `LearnerError`."""
+    if (exact := line.removeprefix("./")) in shelf.paths:
+        return exact
+    fitting = [name for name in shelf.paths if unicodedata.normalize("NFC", name) == _normalized(line)]
+    if len(fitting) == 1:
+        return fitting[0]
+    if fitting:
+        raise LearnerError(
+            f"{path} names {line!r}, which fits {len(fitting)} of your files, so nothing was handed out.",
+            cause="their names differ only in how an accent is encoded",
+            do="rename the file that learners should not get",
+        )
+    if "\N{REPLACEMENT CHARACTER}" in line:
+        raise LearnerError(
+            f"The line {line!r} of {path} is not in UTF-8, so nothing was handed out.",
+            cause="the list was saved in the computer's code page",
+            do="save it with the encoding UTF-8",
+        )
+    raise LearnerError(
+        f"{path} names {line!r}, which is not one of your files, so nothing was handed out.",
+        cause="the file has moved, or this is a folder, a pattern, a link, a hidden file or a lesson",
+        do="save each file in lessons/, and name one on each line, as in lessons/data/trace.csv",
+    )
 
 
 def require_unmarked(path: Path, data: bytes) -> None:
