@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pathlib
 import stat
+from unittest import mock
 
 import pytest
 
 from labsupport.errors import LearnerError
 from labsupport.instructor.grading import migration, record_paths
-from labsupport.instructor.grading.reports import exports
+from labsupport.instructor.grading.reports import exports, pages, register
 from labsupport.instructor.grading.review.desk import Desk
 from tests.grading import downloads
 
@@ -89,6 +90,19 @@ def test_only_the_tables_of_an_earlier_release_are_backed_up_and_only_once(tmp_p
         assert grade_into(tmp_path).status == 0
     [backup] = (out / "backups").iterdir()
     assert {path.suffix for path in backup.iterdir()} == {".csv"} and (backup / "grades.csv").read_text() == "mine"
+
+
+@pytest.mark.parametrize("step", [register, pages])
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_after_an_interruption_only_an_edited_table_is_backed_up(tmp_path, monkeypatch, step, is_edited):
+    out = grade_into(tmp_path).out
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(step, "write", mock.Mock(side_effect=KeyboardInterrupt))
+        downloads.run(tmp_path, {f"roejo_48_2_{downloads.FIRST}": downloads.PARTLY})
+    if is_edited:
+        write(out / "grades.csv")
+    grade_into(tmp_path)
+    assert [path.read_text() for path in out.glob("backups/*/*")] == ["mine"] * is_edited
 
 
 @pytest.mark.parametrize("in_review", [False, True])

@@ -151,11 +151,12 @@ def write_reports(term: Term, filed: Filed, verdicts: Verdicts, course: Course, 
         problems = (*course.problems, *found.problems, *outputs.back_up_changed(out, term.ledger.names))
         found = dataclasses.replace(found, problems=problems, weaknesses=course.weaknesses)
         stamps = Stamps(out, version=f"{course.fingerprint} {found.seed}")
-        found = exports.write(found, out, imports, term.ledger.names, stamps)
-        tables.write(found, out, stamps)
-        register.write(
-            filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, term.ledger.versions, out
-        )
+        with outputs.replacing_tables(out, term.ledger.names):
+            found = exports.write(found, out, imports, term.ledger.names, stamps)
+            tables.write(found, out, stamps)
+            register.write(
+                filed.submissions, [*filed.unfiled, *filed.ignored], term.ledger.history, term.ledger.versions, out
+            )
         pages.write(found, out, stamps)
         stamps.save()
         outputs.remember(out, term.ledger.names)

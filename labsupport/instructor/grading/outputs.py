@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import stat
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
 
 from labsupport.errors import LearnerError
@@ -62,12 +62,32 @@ def back_up_changed(folder: Path, assignments: Iterable[str]) -> list[str]:
     """Copy the outputs that differ from what `remember` saw. Return a warning that names them, if there are any."""
     guard = Guard(folder, record_paths.OUTPUTS, folder)
     present = _present(folder, assignments)
-    if not guard.listed and (folder / tables.JSON_FILE).exists():
-        # An earlier release or an interrupted run has left no record, so any of its tables may have been edited.
-        guard.listed = dict.fromkeys(present, "")
+    was_interrupted = guard.manifest.is_file() and tables.JSON_FILE not in guard.listed
+    if tables.JSON_FILE not in guard.listed and (folder / tables.JSON_FILE).exists():
+        # An interrupted run has recorded only its tables, and an earlier release nothing.
+        guard.listed = dict.fromkeys(present, "") | guard.listed
     message = guard.back_up_changed(present)
-    guard.record({})  # If this run is interrupted, the next one must not mistake its new pages for the instructor's.
+    if message and was_interrupted:
+        message += " The last run was interrupted, so it may have written them itself."
     return [f"{message} To change a mark, use the review or changes.csv."] if message else []
+
+
+@contextlib.contextmanager
+def replacing_tables(folder: Path, assignments: Collection[str]) -> Iterator[None]:
+    """Record only the tables, before and after a block that writes them. Call `back_up_changed` first.
+
+    If the run is interrupted, the next one then mistakes neither these tables nor the new pages for the instructor's.
+    """
+
+    def record() -> None:
+        digests = {name: digest for name, digest in _present(folder, assignments).items() if digest}
+        Guard(folder, record_paths.OUTPUTS, folder).record(digests)
+
+    record()
+    try:
+        yield
+    finally:
+        record()
 
 
 def remember(folder: Path, assignments: Iterable[str]) -> None:
