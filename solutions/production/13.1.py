@@ -1,4 +1,6 @@
 # This only answers the exercise. For your own work, copy lessons/examples/tasks_invoices.py.
+import logging
+
 import celery
 import redis
 
@@ -32,6 +34,11 @@ def application(rabbit_url, store_url, read):
             amount = read(invoice)
             store.eval(add_once, 2, "amounts", "total", invoice, amount)
         except (redis.ConnectionError, redis.TimeoutError, ConnectionError, TimeoutError) as error:
+            if isinstance(error, redis.AuthenticationError):
+                # Waiting cannot repair a wrong password. We stop this worker, and the retry
+                # keeps the invoice for the next one. Raising the error would reject every invoice.
+                logging.error("Stopping the worker after %r", error)
+                app.control.shutdown(destination=[task.request.hostname])
             # An outage is not the invoice's fault, so we always allow one more retry.
             retries = task.request.retries
             delay_s = min(2**retries, 60)

@@ -182,6 +182,22 @@ app.conf.task_queues = [kombu.Queue("celery", queue_arguments={dead_lettering!r}
             assert until(lambda: store.get("total")) == b"7"
             assert b"unreadable" in take(channel, "invoices.dead")
 
+    @pytest.mark.long
+    def test_a_wrong_password_stops_the_worker_and_keeps_the_invoice(self, broker):
+        with contextlib.ExitStack() as stack:
+            ledger = stack.enter_context(Redis().start(external=False))
+            store = stack.enter_context(redis.Redis.from_url(ledger.url))
+            store.config_set("requirepass", "another password")
+            source = f"""{cell("13", "x-13-1")}
+app = application({broker.url!r}, {ledger.url!r}, int)
+app.conf.task_default_queue = "unpaid"
+app.send_task("book", ["7"])
+app.worker_main(["worker", "--concurrency=1", "--without-mingle", "--without-gossip"])
+"""
+            stack.enter_context(running(source)).wait(LIMIT_S)
+            channel = stack.enter_context(pika.BlockingConnection(pika.URLParameters(broker.url))).channel()
+            assert b'"7"' in take(channel, "unpaid")
+
 
 def test_an_isolated_redis_primary_admits_it_with_wait_and_min_replicas():
     with Redis(nodes=3).start(external=False) as cluster:
