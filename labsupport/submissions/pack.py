@@ -280,7 +280,7 @@ def _select(reader: Reader, name: str, named: Sequence[Path], packed_numbers: Se
 
 def _omitted(works: Sequence[linking.Work[OwnFile]], contents: Mapping[OwnFile, FileContents]) -> dict[Path, str]:
     """Return the modules that the answers need and that the grader would not read, each with the reason."""
-    notes = set()
+    notes: set[str] = set()
     for work in works:
         notes.update(*(answer.problems for answer in work.parsed.exercises))
     found = {}
