@@ -24,14 +24,26 @@
     }
   }
 
+  // Return the text below a cell, up to the next cell or heading. Below a result, that text discusses the result.
+  function textBelow(cell) {
+    const next = cell.nextElementSibling;
+    return next && !next.matches(".cell, section") ? [next, ...textBelow(next)] : [];
+  }
+
   function setUpPrediction(fieldset) {
     const name = fieldset.dataset.name;
     const question = fieldset.querySelector("legend span").textContent;
     const waiting = cellsTagged(`awaits-${name}`);
     const status = make("p", { className: "book-status", role: "status" });
     fieldset.append(status);
+    const discussion = waiting.filter(cell => cell.classList.contains(`tag_result-of-${name}`)).flatMap(textBelow);
+    for (const block of discussion) {
+      block.classList.add("book-blurred");
+      block.addEventListener("click", reveal);
+    }
 
     function reveal() {
+      for (const block of discussion) block.classList.remove("book-blurred");
       for (const cell of waiting) {
         cell.classList.remove("tag_concealed");
         cell.querySelector(".book-placeholder")?.remove();
