@@ -163,7 +163,14 @@ def test_a_name_of_three_words_has_one_row_with_the_id_from_canvas(listed, tmp_p
 
 
 @pytest.mark.parametrize(
-    "title", ["00 Start here (501)", f"00 {catalogue.lesson('00').title} (7)", "Lesson 0: Warm-up (8)", "00_intro (9)"]
+    "title",
+    [
+        "00 Start here (501)",
+        f"00 {catalogue.lesson('00').title} (7)",
+        "Lesson 0: Warm-up (8)",
+        "00_intro (9)",
+        "Start here: nodes, messages and failures (10)",
+    ],
 )
 def test_the_instructors_own_column_is_filled(title, tmp_path):
     done = run(tmp_path, CANVAS_TWO, listed=gradebook(f'Quiz 00 (1),"{title}"', "9,5.00"))

@@ -63,7 +63,7 @@ def test_the_command_reads_the_progress_file_in_the_lessons_folder(monkeypatch, 
 
 def test_the_course_map_has_a_symbol_for_each_exercise_and_names_the_next_one(written):
     found = progress.course_map(progress.standing())
-    assert found.rows[0] == ("00 · Start here: nodes, messages and failures", "✓ 00.1 ↓  ○ 00.2")
+    assert found.rows[0] == ("00 · Nodes, messages and failures", "✓ 00.1 ↓  ○ 00.2")
     assert found.rows[1][1].startswith("◐ 01.1  ○ 01.2")
     assert found.caption.startswith("Your progress: 1 of ") and found.caption.endswith("next is 00.2")
 

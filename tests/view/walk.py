@@ -39,7 +39,7 @@ class Learner:
 
     def work_and_save(self) -> None:
         self.wait_for_kernel()
-        self.page.get_by_role("heading", level=1, name="Start here").click()
+        self.page.get_by_role("heading", level=1, name="Nodes, messages and failures").click()
         self.run_down_to("x-00-1")
         card = self.answer(WRONG)
         expect(card.locator(".lab-run")).to_be_attached()

@@ -4,7 +4,7 @@ from labsupport.checks.exercise import Exercise, Lesson, Requirement
 from labsupport.checks.staircase import StagePlan
 
 LESSON = Lesson(
-    title="Start here: nodes, messages and failures",
+    title="Nodes, messages and failures",
     notebook="00_start_here",
     exercises=(
         Exercise(

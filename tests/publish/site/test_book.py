@@ -54,7 +54,7 @@ def test_the_landing_page_shows_the_course_and_leads_through_the_tour_to_the_fir
     for lesson in catalogue.TOUR:
         page.wait_for_url(f"**/{lesson.notebook}.html")
         page.locator("a.next-page").click()
-    expect(page.locator("h1")).to_contain_text("Start here")
+    expect(page.locator("h1")).to_contain_text("Nodes, messages and failures")
 
 
 def test_a_prediction_reveals_its_result_and_survives_a_reload(open_page):
@@ -100,8 +100,27 @@ def test_a_result_can_be_revealed_without_a_prediction(open_page):
     expect(result.get_by_role("cell", name="it does not accept the write")).to_be_visible()
 
 
+def test_the_text_below_a_result_waits_for_the_prediction_but_the_next_section_does_not(open_page):
+    page = open_page("lessons/tour/1_why_distributed_systems.html")
+    discussion = page.locator("p", has_text="Bob was gone and Cy was about to return")
+    expect(discussion).to_have_css("filter", re.compile("blur"))
+    expect(page.locator(".book-blurred")).to_have_count(1)
+    page.get_by_role("radio", name="yes", exact=True).check()
+    expect(discussion).to_have_css("filter", "none")
+
+
+def test_the_text_below_a_result_shows_after_a_click_or_a_search(open_page):
+    page = open_page(START + "?highlight=conflicting")
+    expect(page.locator("p", has_text="The last node is healthy")).to_have_css("filter", "none")
+    discussion = page.locator("p", has_text="The cluster repaired itself")
+    expect(discussion).to_have_css("filter", re.compile("blur"))
+    discussion.click()
+    expect(discussion).to_have_css("filter", "none")
+
+
 def test_results_and_diagrams_are_visible_without_scripts(open_page):
     page = open_page(START, java_script_enabled=False)
+    expect(page.locator("p", has_text="The last node is healthy")).to_have_css("filter", "none")
     expect(page.locator(".tag_result-of-00-two table")).to_be_visible()
     expect(page.locator(".lab-recording svg").first).to_be_visible()
 

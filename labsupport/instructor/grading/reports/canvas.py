@@ -47,6 +47,8 @@ COLUMN_TITLES = {
     "13": "Task frameworks",
     "14": "Capstone: an order system that survives",
 }
+# An instructor may have named a column after the title that a lesson had in release 3.0.0.
+FORMER_TITLES = {"00": "Start here: nodes, messages and failures"}
 ASSIGNMENT_ID = re.compile(r"\s*\(\d+\)$")
 # This finds a lesson number in the title of a gradebook column. "Quiz 1" or "Week 1" need not be lesson 01, so a number
 # counts only at the start of the title, or after "lesson" or "notebook".
@@ -113,6 +115,8 @@ def column_of(lesson: Assignment, roster: Roster) -> Column:
         fitting = _titled(columns, [chosen])
     else:
         titles = [default, f"{lesson.number} {lesson.title}", lesson.notebook, first_title, lesson.title]
+        if former_title := FORMER_TITLES.get(lesson.number):
+            titles += [former_title, f"{lesson.number} {former_title}"]
         fitting = _titled(columns, titles) or [
             index
             for index, title in columns.items()
