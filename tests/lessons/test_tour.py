@@ -1,6 +1,7 @@
 """The tour's notebooks run, show what their text says, and cover the source document in plain code."""
 
 import ast
+import itertools
 import re
 
 import nbformat
@@ -125,13 +126,12 @@ def test_an_unsolved_notebook_runs_twice_and_then_with_each_cell_repeated(stop, 
 
 
 @every_stop
-def test_a_notebook_begins_with_code_hides_none_and_does_not_need_its_answer(stop):
+def test_a_notebook_begins_with_code_and_does_not_need_its_answer(stop):
     [task] = stop.exercises
     cells = cells_of(stop)
     assert cells[1].cell_type == "code"
     for cell in cells:
         tags = conversion.tags_of(cell)
-        assert "folded" not in tags
         if (
             cell.cell_type == "code"
             and not tags & {"exercise", "check"}
@@ -139,6 +139,31 @@ def test_a_notebook_begins_with_code_hides_none_and_does_not_need_its_answer(sto
         ):
             names = {node.id for node in ast.walk(ast.parse(cell.source)) if isinstance(node, ast.Name)}
             assert names.isdisjoint(task.takes), cell.id
+
+
+@every_stop
+def test_a_figure_comes_before_the_first_program(stop):
+    after_setup = [cell for cell in cells_of(stop) if "setup" not in conversion.tags_of(cell)]
+    opening = itertools.takewhile(lambda cell: cell.cell_type == "markdown", after_setup)
+    [figure] = re.findall(r"!\[.+\]\((.+)\)\n\n\*Figure: .+\*", "\n".join(cell.source for cell in opening))
+    assert (catalogue.solved_notebook(stop).parent / figure).is_file()
+
+
+@pytest.mark.parametrize("stop", catalogue.TOUR[1:], ids=lambda stop: stop.exercises[0].id)
+def test_only_a_panels_bookkeeping_is_collapsed_and_the_text_names_it(stop):
+    cells = cells_of(stop)
+    [index] = [index for index, cell in enumerate(cells) if "folded" in conversion.tags_of(cell)]
+    text, helpers, user = (cell.source for cell in cells[index - 1 : index + 2])
+    assert helpers.startswith("# Helper")
+    assert not re.search(r"widgets\.|spawn\(", helpers)
+    assert not re.search(r"\bre\.", user)
+
+    # A rerun of the panel's cell alone must reset the experiment, so the helpers hold no state.
+    statements = ast.parse(helpers).body
+    assert all(isinstance(one, ast.FunctionDef | ast.Import | ast.ImportFrom) for one in statements)
+    defined = {one.name for one in statements if isinstance(one, ast.FunctionDef)}
+    used = {node.id for node in ast.walk(ast.parse(user)) if isinstance(node, ast.Name)}
+    assert defined & used == defined & set(re.findall(r"`(\w+)`", text)) != set()
 
 
 @every_stop

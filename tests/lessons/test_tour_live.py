@@ -90,7 +90,7 @@ def test_random_faults_lose_no_accepted_order_and_show_no_false_loss(seed):
     path = catalogue.solved_notebook(catalogue.TOUR[-1])
     with opened(path, path.parent) as book:
         indexes = with_ending(book, f"try_to_lose_an_order({seed}, **globals())")
-        for name in ("setup", "protoc", "api", "worker", "reporter", "open", "audit", "live"):
+        for name in (*NEEDS[7].split(), "live"):
             book.execute_cell(indexes[name])
 
 

@@ -13,12 +13,12 @@ from tests.support.waiting import until
 # The cells that each live cell of the tour builds on.
 NEEDS = {
     1: "setup worker",
-    2: "setup protoc program",
-    3: "setup subscribers fan-out",
-    4: "setup connect",
-    5: "setup candidates",
-    6: "setup producer",
-    7: "setup protoc api worker reporter open audit",
+    2: "setup protoc program live-helpers",
+    3: "setup subscribers fan-out live-helpers",
+    4: "setup connect live-helpers",
+    5: "setup candidates live-helpers",
+    6: "setup producer live-helpers",
+    7: "setup protoc api worker reporter open live-helpers audit",
 }
 
 

@@ -13,12 +13,12 @@ import nbformat
 # For each scene, the IDs of the cells that define its experiment, and their digest. The last cell displays it.
 WRITTEN_FOR: dict[str, tuple[list[str], str]] = {
     "tour/1": (["live"], "b078677c"),
-    "tour/2": (["live"], "86d5b386"),
-    "tour/3": (["live"], "6119e5ff"),
-    "tour/4": (["live"], "9d10ba3b"),
-    "tour/5": (["live"], "47ab47a7"),
-    "tour/6": (["live"], "8c4e5010"),
-    "tour/7": (["audit", "live"], "acaacff8"),
+    "tour/2": (["live-helpers", "live"], "e69137f7"),
+    "tour/3": (["live-helpers", "live"], "b5fbb3e7"),
+    "tour/4": (["live-helpers", "live"], "67ce8ee4"),
+    "tour/5": (["live-helpers", "live"], "0d03dbd8"),
+    "tour/6": (["live-helpers", "live"], "2ef6aa58"),
+    "tour/7": (["live-helpers", "audit", "live"], "e203e1af"),
     "00": (["panel"], "4e75791e"),
     "01": (["live"], "ec6a6151"),
     "02": (["live-helpers", "live"], "d0679784"),
