@@ -110,7 +110,9 @@ def test_the_text_below_a_result_waits_for_the_prediction_but_the_next_section_d
 
 
 def test_the_text_below_a_result_shows_after_a_click_or_a_search(open_page):
-    page = open_page(START + "?highlight=conflicting")
+    page = open_page(START)
+    page.evaluate("localStorage.setItem('sphinx_highlight_terms', 'conflicting')")  # The search page does this.
+    page.reload()
     expect(page.locator("p", has_text="The last node is healthy")).to_have_css("filter", "none")
     discussion = page.locator("p", has_text="The cluster repaired itself")
     expect(discussion).to_have_css("filter", re.compile("blur"))
