@@ -16,9 +16,32 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  linux:
-    # A learner's fork or private repository also has this file. It runs there only if its owner opts in.
+  # A learner's repository also has this file. So the other jobs run in a fork, in a private repository or with a saved
+  # answer in lessons/ only if the owner opts in. They are skipped whenever this job is.
+  answers:
     if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    outputs:
+      found: ${{ steps.search.outputs.found }}
+    steps:
+      - uses: actions/checkout@v5
+
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+
+      # A pull request from a fork gets no variables, and `release --check` must reject the answers that it brings.
+      - name: Look for a learner's answers
+        id: search
+        if: vars.RUN_TESTS != 'true' && !github.event.pull_request.head.repo.fork
+        run: |
+          python -m pip install --no-deps --require-hashes -r labsupport/environment/base.txt
+          python -m tests.support.saved_answers
+
+  linux:
+    needs: answers
+    if: needs.answers.outputs.found != 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     strategy:
@@ -47,7 +70,8 @@ jobs:
   # This job is a newcomer's first run: an ordinary user without namespaces, on the oldest and the newest Python.
   # Python 3.9 only starts the course, which then continues in a supported one.
   pythons:
-    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    needs: answers
+    if: needs.answers.outputs.found != 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     strategy:
@@ -69,7 +93,8 @@ jobs:
 
   # This job builds the image, and checks the reference solutions of lesson 00 in it.
   container:
-    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    needs: answers
+    if: needs.answers.outputs.found != 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -81,7 +106,8 @@ jobs:
 
   # This job tests what a learner does on a Mac. The grader's sandbox needs Linux.
   macos:
-    if: vars.RUN_TESTS == 'true' || !(github.event.repository.private || github.event.repository.fork)
+    needs: answers
+    if: needs.answers.outputs.found != 'true'
     runs-on: macos-26
     timeout-minutes: 90
     steps:

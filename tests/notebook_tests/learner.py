@@ -35,7 +35,7 @@ def run(course: Path, *arguments: str, **variables: str) -> subprocess.Completed
 
 
 def workflow_step(course: Path) -> tuple[list[str], dict[str, str]]:
-    """Return the command with which an edition's workflow checks the answers, and its variables."""
+    """Return the command with which the learners' workflow checks the answers, and its variables."""
     workflow = yaml.safe_load((course / edition_files.WORKFLOW).read_text("utf-8"))
     [job] = workflow["jobs"].values()
     [step] = [step for step in job["steps"] if "run" in step and "if" not in step]

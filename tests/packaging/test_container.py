@@ -88,7 +88,7 @@ def test_the_files_that_the_image_copies_are_enough_to_start_fetch(tmp_path):
 
 
 def test_every_workflow_names_the_version_of_its_runner():
-    for path in [*ROOT.glob(".github/workflows/*.yml"), edition.WORKFLOW_TEMPLATE]:
+    for path in ROOT.glob(".github/workflows/*.yml"):
         for job in yaml.safe_load(path.read_text())["jobs"].values():
             assert re.fullmatch(r"\w+-[\d.]+", job["runs-on"]), path
 

@@ -29,8 +29,7 @@ COMMAND = ".venv/bin/python -m labsupport.instructor.api_reference"
 INTRODUCTION = f"""\
 # API reference
 
-The test suite runs every example in this reference. Its pages are generated from the docstrings by
-`{COMMAND}`, so edit the docstrings instead of the pages."""
+<!-- `{COMMAND}` generates these pages from the docstrings. -->"""
 
 SUPPORTING_TOPIC = "Supporting types"
 NAMES_BY_TOPIC = {**TOPICS, SUPPORTING_TOPIC: " ".join(SUPPORTING_TYPES.values())}
