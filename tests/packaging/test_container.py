@@ -19,7 +19,7 @@ import yaml
 from labsupport import cli, locations
 from labsupport.documents import edition_files
 from labsupport.environment import ROOT, container, lab, terminal
-from labsupport.instructor.edition import edition, shelf
+from labsupport.instructor.edition import shelf
 from labsupport.instructor.grading import review_advice
 from labsupport.services import Cassandra, Etcd, Gearman, RabbitMQ, Spark, thrift
 from labsupport.services.install import java
