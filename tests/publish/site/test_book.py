@@ -95,9 +95,13 @@ def test_the_subscribers_show_the_cards_that_were_printed_before_the_prediction_
 
 
 def test_a_result_can_be_revealed_without_a_prediction(open_page):
-    result = open_page(START).locator(".tag_result-of-00-two")
+    page = open_page(START)
+    result = page.locator(".tag_result-of-00-two")
+    summarized = page.locator(".tag_all-predictions td:nth-child(3):visible")
+    expect(summarized).to_have_count(0)
     result.get_by_role("button", name="show it now").click()
     expect(result.get_by_role("cell", name="it does not accept the write")).to_be_visible()
+    expect(summarized).to_have_text(["it does not accept the write"])
 
 
 def test_the_text_below_a_result_waits_for_the_prediction_but_the_next_section_does_not(open_page):
@@ -196,6 +200,18 @@ def test_search_lists_a_section_once_and_leads_to_a_terms_definition(open_page):
     section = results.locator(f'a[href*="{START}#"]:not([href*="#passage"])').first.inner_text().partition(" > ")[2]
     assert section
     expect(results.locator(f'a[href*="{START}#passage"] ~ .context')).not_to_contain_text(section)
+
+
+@pytest.mark.parametrize(("query", "count"), [("lease", 0), ("release", 1)])
+def test_search_lists_a_heading_only_if_one_of_its_words_begins_with_the_query(open_page, query, count):
+    results = search(open_page(""), query)
+    expect(results.filter(has_text="Glossary").first).to_be_visible()
+    expect(results.get_by_role("link", name="> A release")).to_have_count(count)
+
+
+def test_a_screenshot_is_no_wider_on_a_phone_than_a_figure(open_page):
+    screenshot = open_page("docs/first-week.html", **PHONE).locator('img[src$="review.png"]')
+    assert screenshot.bounding_box()["width"] == 800
 
 
 def test_a_number_that_is_also_an_exercises_id_hides_no_other_result(open_page):

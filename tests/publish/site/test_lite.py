@@ -217,6 +217,27 @@ def test_a_lesson_opens_readable_and_finds_its_figures(open_page, width, has_fil
     assert toolbar.evaluate(ITEMS_OUTSIDE_TOOLBAR) == []
 
 
+def test_a_finger_that_does_not_move_downloads_the_notebook_and_opens_a_dialog_and_a_submenu(open_page):
+    page = open_page(f"{LESSON_00}&cell=x-00-1", viewport={"width": 390, "height": 844}, is_mobile=True, has_touch=True)
+    expect(page.locator(".labsupport-returning")).to_be_visible()
+    expect(page.locator(".jp-Cell.jp-mod-active", has_text="NotImplementedError")).to_be_in_viewport()
+    expect(page.locator(".labsupport-returning")).to_have_count(0)
+
+    page.get_by_role("menuitem", name="File", exact=True).tap()
+    with page.expect_download() as download:
+        page.locator('.lm-Menu [data-command="docmanager:download"]').tap()
+    assert download.value.suggested_filename == "00_start_here.ipynb"
+
+    page.get_by_role("menuitem", name="File", exact=True).tap()
+    page.locator('.lm-Menu [data-command="docmanager:save-as"]').tap()
+    page.locator(".jp-Dialog").get_by_role("button", name="Cancel").tap()
+
+    page.get_by_role("menuitem", name="File", exact=True).tap()
+    page.locator(".lm-Menu").get_by_text("New", exact=True).tap()
+    page.locator(".lm-Menu").get_by_text("Text File", exact=True).tap()
+    expect(page.locator(".jp-FileEditor")).to_be_visible()
+
+
 @pytest.mark.long
 def test_a_reload_returns_to_where_the_learner_was_and_not_to_the_link(open_page):
     page = open_page(f"{LESSON_00}&cell=x-00-1")

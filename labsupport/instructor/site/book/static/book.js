@@ -41,9 +41,13 @@
       block.classList.add("book-blurred");
       block.addEventListener("click", reveal);
     }
+    const allRows = [...document.querySelectorAll(".tag_all-predictions tbody tr")];
+    const summaryRows = allRows.filter(row => row.cells[0].textContent === question.replaceAll("`", ""));
+    for (const row of summaryRows) row.classList.add("book-unanswered");
 
     function reveal() {
       for (const block of discussion) block.classList.remove("book-blurred");
+      for (const row of summaryRows) row.classList.remove("book-unanswered");
       for (const cell of waiting) {
         cell.classList.remove("tag_concealed");
         cell.querySelector(".book-placeholder")?.remove();
@@ -53,11 +57,7 @@
     function showGuess(guess) {
       reveal();
       const ownRows = cellsTagged(`result-of-${name}`).flatMap(cell => [...cell.querySelectorAll("tbody tr")].slice(-1));
-      const summaryRows = [...document.querySelectorAll(".tag_all-predictions tbody tr")];
-      const guessCells = [
-        ...ownRows.map(row => row.cells[0]),
-        ...summaryRows.filter(row => row.cells[0].textContent === question.replaceAll("`", "")).map(row => row.cells[1]),
-      ];
+      const guessCells = [...ownRows.map(row => row.cells[0]), ...summaryRows.map(row => row.cells[1])];
       for (const cell of guessCells) {
         const isRight = cell.nextElementSibling.textContent === guess.replaceAll("`", "");
         cell.textContent = isRight ? `✓ ${guess}` : guess;

@@ -28,6 +28,12 @@
     }));
   }
 
+  // Sphinx also lists a heading that has the query inside a word, such as "A release" for "lease".
+  function isInsideWord(query, [, title, , , , , kind]) {
+    const before = title.toLowerCase().split(query.toLowerCase().trim()).slice(0, -1);
+    return kind === "title" && before.length > 0 && before.every(text => /[a-z]$/.test(text));
+  }
+
   // In the glossary, a term's definition follows a cell that has only the term.
   const isTerm = (passage, patterns) =>
     passage.matches("td:first-child > p") &&
@@ -78,8 +84,9 @@
     };
     Search._performSearch = (query, ...terms) => {
       const id = query.match(EXERCISE_ID)?.[0].toLowerCase().replace(/^\d\./, "0$&") ?? "";
+      const matches = _performSearch(query, ...terms).filter(result => !isInsideWord(query, result));
       // The number may also be a version or a duration. Sphinx shows the last result first.
-      const results = [..._performSearch(query, ...terms), ...exercisesWith(id)];
+      const results = [...matches, ...exercisesWith(id)];
       listedSections = new Set(results.map(([, , anchor]) => anchor));
       return results;
     };

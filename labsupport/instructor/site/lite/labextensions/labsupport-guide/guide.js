@@ -27,6 +27,13 @@
     .jp-NotebookPanel-toolbar { overflow: auto hidden; scrollbar-width: none; }
     .jp-NotebookPanel-toolbar::part(positioning-region) { flex-wrap: nowrap; }
     .jp-NotebookPanel-toolbar > .jp-Toolbar-responsive-opener { display: none; }`;
+  const RETURNING = "labsupport-returning"; // A notebook has this class until it has scrolled to the learner's place.
+  const RETURNING_STYLE = `
+    .${RETURNING}::after {
+      content: "Going to your place in this notebook…";
+      position: absolute; inset: 0 0 auto; z-index: 10; padding: 0.5em; text-align: center; pointer-events: none;
+      color: var(--jp-ui-inverse-font-color0); background: var(--jp-brand-color1);
+    }`;
   // This is read at once, because JupyterLite rewrites the URL when it opens a notebook.
   const query = new URLSearchParams(location.search);
   let sharedModules;
@@ -77,6 +84,7 @@
     context.disposed.connect(() => sessionStorage.removeItem(placeKey(context.path)));
     const place = JSON.parse(sessionStorage.getItem(placeKey(context.path)));
     if (place) await returnTo(notebook, place);
+    notebook.removeClass(RETURNING);
     if (notebook.isDisposed) return;
     function store() {
       if (!notebook.isVisible) return;
@@ -108,6 +116,7 @@
       if (node.offsetParent) {
         const shift = node.getBoundingClientRect().top - notebook.outerNode.getBoundingClientRect().top;
         notebook.outerNode.scrollTop += shift + Math.min(offset, node.offsetHeight);
+        notebook.removeClass(RETURNING);
       } else {
         // A later request cancels this one.
         notebook.scrollToItem(notebook.widgets.indexOf(cellWith(top)), "start").catch(() => {});
@@ -151,6 +160,7 @@
 
   async function prepareNotebook(app, panel, context) {
     if (context.isReady) return; // This is a second view of an open notebook.
+    if (sessionStorage.getItem(placeKey(context.path))) panel.content.addClass(RETURNING);
     retireWidgets(context.model);
     await context.ready;
     retireWidgets(context.model); // reloading.js does not pass a reload on to the first wrapper.
@@ -194,7 +204,6 @@
 
   // A phone has no room for both the file browser and a document.
   function makeRoomForDocuments(app) {
-    document.head.append(Object.assign(document.createElement("style"), { textContent: TOOLBAR_STYLE + NARROW_STYLE }));
     function makeRoom() {
       if (NARROW.matches && app.shell.currentWidget?.context) app.shell.collapseLeft();
     }
@@ -214,7 +223,24 @@
     if (query.has("path")) app.commands.commandExecuted.connect(afterFirstReveal);
   }
 
+  // A menu expects a pointer that hovers. It runs the item over which the pointer last moved, and closes a submenu when
+  // the pointer leaves. A finger may not move at all, and leaves after every tap.
+  function letFingersUseMenus() {
+    const isTouchInMenu = ({ pointerType, target }) => pointerType !== "mouse" && target.closest?.(".lm-Menu");
+    function moveToTappedItem(event) {
+      if (!isTouchInMenu(event)) return;
+      const { target, clientX, clientY } = event;
+      target.dispatchEvent(new PointerEvent("pointermove", { bubbles: true, clientX, clientY }));
+      // The tap's click would hit whatever replaces the menu, and close the dialog that the item has opened.
+      target.addEventListener("touchend", (end) => end.preventDefault(), { once: true });
+    }
+    document.addEventListener("pointerup", moveToTappedItem, { capture: true });
+    document.addEventListener("pointerleave", (event) => isTouchInMenu(event) && event.stopPropagation(), { capture: true });
+  }
+
   async function activate(app) {
+    const textContent = TOOLBAR_STYLE + NARROW_STYLE + RETURNING_STYLE;
+    document.head.append(Object.assign(document.createElement("style"), { textContent }));
     document.addEventListener("click", (event) => openSiteLink(app, event), { capture: true });
     app.docRegistry.addWidgetExtension("Notebook", { createNew: (panel, context) => void prepareNotebook(app, panel, context) });
     app.commands.commandExecuted.connect((_, { id }) => {
@@ -223,6 +249,7 @@
       }
     });
     makeRoomForDocuments(app);
+    letFingersUseMenus();
     followLinkToCell(app);
     const { IKernelClient } = await importShared("@jupyterlite/services");
     reportFailedKernels(app, await app.resolveRequiredService(IKernelClient));
