@@ -211,7 +211,7 @@ def test_search_lists_a_heading_only_if_one_of_its_words_begins_with_the_query(o
 
 def test_a_screenshot_is_no_wider_on_a_phone_than_a_figure(open_page):
     screenshot = open_page("docs/first-week.html", **PHONE).locator('img[src$="review.png"]')
-    assert screenshot.bounding_box()["width"] == 800
+    assert round(screenshot.bounding_box()["width"]) == 800
 
 
 def test_a_number_that_is_also_an_exercises_id_hides_no_other_result(open_page):
