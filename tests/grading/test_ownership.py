@@ -105,6 +105,14 @@ def test_after_an_interruption_only_an_edited_table_is_backed_up(tmp_path, monke
     assert [path.read_text() for path in out.glob("backups/*/*")] == ["mine"] * is_edited
 
 
+def test_a_table_that_is_saved_while_the_pages_are_written_is_backed_up(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(pages, "write", lambda results, folder, stamps: write(folder / "grades.csv"))
+        grade_into(tmp_path)
+    out = grade_into(tmp_path).out
+    assert [path.read_text() for path in out.glob("backups/*/*")] == ["mine"]
+
+
 @pytest.mark.parametrize("in_review", [False, True])
 def test_a_file_with_the_name_of_an_assignments_first_export_is_backed_up(tmp_path, in_review):
     write(tmp_path / "out/canvas_00.csv")

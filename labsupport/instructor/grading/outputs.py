@@ -91,8 +91,10 @@ def replacing_tables(folder: Path, assignments: Collection[str]) -> Iterator[Non
 
 
 def remember(folder: Path, assignments: Iterable[str]) -> None:
-    """Record the outputs that a run has just written."""
-    Guard(folder, record_paths.OUTPUTS, folder).record(_present(folder, assignments))
+    """Add the pages and archives to the record of `replacing_tables`. A table that has changed since was edited."""
+    guard = Guard(folder, record_paths.OUTPUTS, folder)
+    others = {name: digest for name, digest in _present(folder, assignments).items() if not digest}
+    guard.record(guard.listed | others)
 
 
 def _present(folder: Path, assignments: Iterable[str]) -> dict[str, str]:
