@@ -177,6 +177,17 @@ def test_the_instructors_own_column_is_filled(title, tmp_path):
     assert done.rows("canvas_00.csv")[0][5:] == [title]
 
 
+@pytest.mark.parametrize(
+    ("work", "rest_of_title"), [(["00"], ""), (["00.1"], ""), (["00", "01"], f"; {catalogue.lesson('01').title}")]
+)
+def test_an_assignment_that_took_its_title_from_a_renamed_lesson_keeps_its_column(work, rest_of_title, tmp_path):
+    title = f"Start here: nodes, messages and failures{rest_of_title} (7)"
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out/term.toml").write_text(f"[assignments.week-01]\nexercises = {work}\npoints = 5")
+    done = run(tmp_path, CANVAS_TWO, listed=gradebook(f'"{title}"'))
+    assert done.rows("canvas_week-01.csv")[0][5:] == [title]
+
+
 def test_a_column_that_the_gradebook_lacks_keeps_the_title_of_the_first_release(tmp_path):
     assert run(tmp_path, CANVAS_TWO, listed=gradebook("Quiz (1)")).rows("canvas_00.csv")[0][5:] == ["00 Start here"]
     assert set(canvas.COLUMN_TITLES) <= {lesson.number for lesson in catalogue.lessons()}

@@ -21,6 +21,7 @@ from labsupport.instructor.grading.policy.rules import Assignment
 from labsupport.instructor.grading.reports.tables import as_text
 from labsupport.instructor.grading.reports.upload import Import, Upload, named, some
 from labsupport.instructor.grading.results import Difference, Learner, Paper, Results
+from labsupport.lessons import catalogue
 
 TERM = "term"  # No assignment can have this name.
 TOTALS = f"canvas_{TERM}.csv"
@@ -115,8 +116,8 @@ def column_of(lesson: Assignment, roster: Roster) -> Column:
         fitting = _titled(columns, [chosen])
     else:
         titles = [default, f"{lesson.number} {lesson.title}", lesson.notebook, first_title, lesson.title]
-        if former_title := FORMER_TITLES.get(lesson.number):
-            titles += [former_title, f"{lesson.number} {former_title}"]
+        former_title = _former_title(lesson)
+        titles += [former_title, f"{lesson.number} {former_title}"]
         fitting = _titled(columns, titles) or [
             index
             for index, title in columns.items()
@@ -127,6 +128,14 @@ def column_of(lesson: Assignment, roster: Roster) -> Column:
     [index] = fitting
     maximum = spreadsheets.number(roster.points_possible.cell(index)) if roster.points_possible else None
     return Column(columns[index], index, maximum)
+
+
+def _former_title(assignment: Assignment) -> str:
+    """Return an assignment's title in release 3.0.0. By default, it consists of its lessons' titles."""
+    title = assignment.title
+    for number in FORMER_TITLES.keys() & assignment.parts.keys():
+        title = title.replace(catalogue.lesson(number).title, FORMER_TITLES[number])
+    return title
 
 
 def totals_column(roster: Roster) -> Column:
