@@ -163,11 +163,29 @@ def test_a_name_of_three_words_has_one_row_with_the_id_from_canvas(listed, tmp_p
 
 
 @pytest.mark.parametrize(
-    "title", ["00 Start here (501)", f"00 {catalogue.lesson('00').title} (7)", "Lesson 0: Warm-up (8)", "00_intro (9)"]
+    "title",
+    [
+        "00 Start here (501)",
+        f"00 {catalogue.lesson('00').title} (7)",
+        "Lesson 0: Warm-up (8)",
+        "00_intro (9)",
+        "Start here: nodes, messages and failures (10)",
+    ],
 )
 def test_the_instructors_own_column_is_filled(title, tmp_path):
     done = run(tmp_path, CANVAS_TWO, listed=gradebook(f'Quiz 00 (1),"{title}"', "9,5.00"))
     assert done.rows("canvas_00.csv")[0][5:] == [title]
+
+
+@pytest.mark.parametrize(
+    ("work", "rest_of_title"), [(["00"], ""), (["00.1"], ""), (["00", "01"], f"; {catalogue.lesson('01').title}")]
+)
+def test_an_assignment_that_took_its_title_from_a_renamed_lesson_keeps_its_column(work, rest_of_title, tmp_path):
+    title = f"Start here: nodes, messages and failures{rest_of_title} (7)"
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out/term.toml").write_text(f"[assignments.week-01]\nexercises = {work}\npoints = 5")
+    done = run(tmp_path, CANVAS_TWO, listed=gradebook(f'"{title}"'))
+    assert done.rows("canvas_week-01.csv")[0][5:] == [title]
 
 
 def test_a_column_that_the_gradebook_lacks_keeps_the_title_of_the_first_release(tmp_path):
