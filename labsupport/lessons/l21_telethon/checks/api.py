@@ -51,7 +51,9 @@ class OneApi(ApiAudit):
         pledges.append(self.new_pledge(donor=pledges[0].donor, cents=1))
         for pledge in pledges:
             self.follow(pledge.id)
-            self.must_be_pending(self.call("Make", pledge), pledge, f"Make did not return the status of {pledge.id}")
+            self.must_be_pending(
+                self.call("Make", pledge), pledge, sentence=f"Make did not return the status of {pledge.id}"
+            )
         for pledge in pledges:
             self.follow(pledge.id)
             sentence = f"Get did not return the status of {pledge.id}"
@@ -80,7 +82,9 @@ class OneApi(ApiAudit):
             diagnosis = {"no_error_code": reply.code == StatusCode.OK}
             self.must_have_code(reply, StatusCode.INVALID_ARGUMENT, sentence, diagnosis)
             if pledge.id:
-                self.must_have_code(self.get(pledge), StatusCode.NOT_FOUND, f"a refused pledge with {flaw} was stored")
+                self.must_have_code(
+                    self.get(pledge), StatusCode.NOT_FOUND, sentence=f"a refused pledge with {flaw} was stored"
+                )
 
     @situation("a pledge is repeated", requirement=5)
     def repeated(self) -> None:
@@ -127,21 +131,21 @@ class SeveralApis(ApiAudit):
         sentence = f"api-2 did not return {pledge.id}, which api-1 had accepted"
         self.must_be_pending(self.get(pledge, "api-2"), pledge, sentence, {"state_in_memory": not sent})
         sentence = f"api-2 did not return the status of {pledge.id} when the donor repeated the call there"
-        self.must_be_pending(self.call("Make", pledge, "api-2"), pledge, sentence)
+        self.must_be_pending(self.call("Make", pledge, who="api-2"), pledge, sentence)
 
         pledge = self.follow_new_pledge()
         self.make(pledge)
-        reply = self.call("Make", altered(pledge, donor="Radia"), "api-2")
+        reply = self.call("Make", altered(pledge, donor="Radia"), who="api-2")
         sentence = f"api-2 did not refuse another pledge under the ID {pledge.id}, which api-1 had accepted"
         self.must_have_code(reply, StatusCode.ALREADY_EXISTS, sentence)
-        self.must_be_pending(self.get(pledge), pledge, f"a refused pledge changed {pledge.id}")
+        self.must_be_pending(self.get(pledge), pledge, sentence=f"a refused pledge changed {pledge.id}")
 
     @situation("all API processes are killed and restarted", requirement=2)
     def restarted(self) -> None:
         pledge = self.follow_new_pledge()
         self.make(pledge)
         for who in ("api-1", "api-2"):
-            self.crash(who, f"{pledge.id} has been accepted")
+            self.crash(who, why=f"{pledge.id} has been accepted")
         self.start("api-1", "api-2")
         reply = self.get(pledge)
         clearings = [event for event in self.events if event.sent and event.name in CLEARING_COMMANDS]
@@ -151,12 +155,12 @@ class SeveralApis(ApiAudit):
             sentence=f"{pledge.id} was deleted when the API processes restarted",
             at=clearings[0] if clearings else None,
         )
-        self.must_be_pending(reply, pledge, f"{pledge.id} did not survive the restart of the API processes")
+        self.must_be_pending(reply, pledge, sentence=f"{pledge.id} did not survive the restart of the API processes")
 
     @situation("the API is killed at each step of Make, and the donor retries", requirement=3)
     def killed_during_make(self) -> None:
         for interruption in self.each_step("api-1"):
-            self.crash("api-1", "it is restarted at once", interruption.held)
+            self.crash("api-1", why="it is restarted at once", held=interruption.held)
             self.start("api-1")
             pledge = interruption.pledge
             stored = self.get(pledge)

@@ -105,7 +105,7 @@ class Audit(Donors):
         self.bystanders = ("api",)
         for interruption in self.each_step("worker-1", is_done):
             self.reply_to(interruption.call, "Make")
-            self.crash("worker-1", "it is restarted at once", interruption.held)
+            self.crash("worker-1", why="it is restarted at once", held=interruption.held)
             self.start("worker-1")
             yield interruption
 
@@ -128,7 +128,14 @@ class Audit(Donors):
         is_decided = self.has_reached_bank if state == DECLINED else self.is_charged
         if not self.waits(lambda: is_decided(pledge) or self._shares_key(pledge)):
             self.must_not_claim_result(pledge, self.get(pledge), when)
-            self._reject_unfinished(pledge, f"was never charged {when}", "one charge", "none", interruption, at)
+            self._reject_unfinished(
+                pledge,
+                sentence=f"was never charged {when}",
+                expected="one charge",
+                got="none",
+                interruption=interruption,
+                at=at,
+            )
         self.audit_bank(when)
 
         def is_final(reply: Reply) -> bool:
@@ -149,7 +156,7 @@ class Audit(Donors):
         cause = bank_calls[-1] if bank_calls else None
         if state == DECLINED and not (pledge.donor == BAD_CARD and self.has_reached_bank(pledge)):
             sentence = f"{pledge.id} became DECLINED {when}, but the bank has not declined it"
-            self._reject_about([pledge.id], sentence, "false_decline", at=cause)
+            self._reject_about([pledge.id], sentence=sentence, misconception="false_decline", at=cause)
         if state == PAID and not self.is_charged(pledge):
             sentence = f"{pledge.id} became PAID {when}, but the bank has taken no money for it"
             self._reject_about([pledge.id], sentence, at=cause)
@@ -167,18 +174,22 @@ class Audit(Donors):
             pledge = request.pledge
             if not who.startswith("worker"):
                 self.bystanders = ()
-                self._reject_about([pledge.id], f"{who} called the bank, which only a worker may do", at="Charge(")
+                self._reject_about(
+                    [pledge.id], sentence=f"{who} called the bank, which only a worker may do", at="Charge("
+                )
             if pledge != self.pledges.get(pledge.id):
                 sentence = f"the bank was asked to charge ({brief(pledge)}), which is not a pledge that was accepted"
                 self._reject_about([pledge.id], sentence, at=f"Charge({brief(request)}")
             if other_id := self._shares_key(pledge):
                 sentence = f"{pledge.id} and {other_id} used the same idempotency key, so the bank decided only one"
                 self.bystanders = ("api",)
-                self._reject_about([pledge.id, other_id], sentence, "shared_key", at="Charge(")
+                self._reject_about([pledge.id, other_id], sentence=sentence, misconception="shared_key", at="Charge(")
             keys = [charge.idempotency_key for charge in self.bank.charges_for(pledge.id)]
             if len(keys) > 1:
                 sentence = f"{pledge.id} was charged {len(keys)} times {when}, with the idempotency keys {keys}"
-                self._reject_about([pledge.id], sentence, "no_stable_key", at=("Charge(", pledge.id))
+                self._reject_about(
+                    [pledge.id], sentence=sentence, misconception="no_stable_key", at=("Charge(", pledge.id)
+                )
 
     def is_announced(self, pledge: Any) -> bool:
         return pledge in [_parsed(announcement.payload) for announcement in self.announcements]
@@ -190,7 +201,13 @@ class Audit(Donors):
         self.audit_announcements()
         if not is_announced:
             expected = f"a message on {PAID_SUBJECT}"
-            self._reject_unfinished(pledge, f"was paid but never announced {when}", expected, "none", interruption)
+            self._reject_unfinished(
+                pledge,
+                sentence=f"was paid but never announced {when}",
+                expected=expected,
+                got="none",
+                interruption=interruption,
+            )
 
     def audit_announcements(self) -> None:
         """Require that each announcement so far is a pledge that the bank had approved."""
@@ -207,7 +224,9 @@ class Audit(Donors):
                 )
             elif pledge.id not in charged:
                 sentence = f"{pledge.id} was announced, but the bank had not approved it"
-                self._reject_about([pledge.id], sentence, "announces_unpaid", at=(PAID_SUBJECT, pledge.id))
+                self._reject_about(
+                    [pledge.id], sentence=sentence, misconception="announces_unpaid", at=(PAID_SUBJECT, pledge.id)
+                )
 
     # ---------------------------------------------------------------- explaining a failure
 

@@ -103,7 +103,7 @@ class Donors(Processes):
     def make(self, pledge: Any, who: str = "api-1") -> Reply:
         """Make a pledge, which must be accepted."""
         reply = self.call("Make", pledge, who)
-        self.must_have_code(reply, StatusCode.OK, f"{who} did not accept the valid pledge {pledge.id}")
+        self.must_have_code(reply, StatusCode.OK, sentence=f"{who} did not accept the valid pledge {pledge.id}")
         return reply
 
     def must_have_code(

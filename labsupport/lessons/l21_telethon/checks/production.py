@@ -51,12 +51,12 @@ class ServerFaults(ScreenAudit):
         self.wire.show("check: heals the partition")
         for proxy in proxies:
             proxy.heal()
-        self.must_settle(waiting, "after the partition had healed")
-        self.must_announce(waiting, "after the partition had healed")
+        self.must_settle(waiting, when="after the partition had healed")
+        self.must_announce(waiting, when="after the partition had healed")
         self.follow(SCREEN)
         self.must_have_one_caller("after the partition had healed")
         self.must_show_total("after the partition had healed")
-        self.must_not_have_fallen(first, leader, "after the partition had healed")
+        self.must_not_have_fallen(first, leader, when="after the partition had healed")
 
     @production_case("all three servers restart while a pledge is pending")
     def servers_restart(self) -> None:
@@ -91,4 +91,4 @@ class ServerFaults(ScreenAudit):
         self.idle(LONG_OUTAGE_S)
         self.bank_fault = lambda request: ""
         self.wire.show("check: the bank works again")
-        self.must_settle(pledge, "after the bank had been down for twelve leases")
+        self.must_settle(pledge, when="after the bank had been down for twelve leases")

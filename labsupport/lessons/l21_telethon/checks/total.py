@@ -45,7 +45,7 @@ class Reporting(ScreenAudit):
         self._await_fresh_total()
         self.must_show_total(f"while {pledge.id} was still pending")
         self.bank_fault = lambda request: ""
-        self.must_settle(pledge, "after the bank had been down")
+        self.must_settle(pledge, when="after the bank had been down")
         self.follow(SCREEN)
         self.must_show_total(f"after {pledge.id} was paid")
 
@@ -141,7 +141,7 @@ class Reporting(ScreenAudit):
             self.must_show_total(WITHOUT_FAULTS)
             self.begin_repetition()
             leader = self.leader()
-            self.crash(leader, "it stays down")
+            self.crash(leader, why="it stays down")
             self.raise_total(f"after {leader} was killed", by=other_than(leader), at="check: kills")
 
     def _begin_with_a_total(self) -> None:
@@ -187,11 +187,11 @@ class Reporting(ScreenAudit):
         reporter = held.event.who
         successor = other_than(reporter)
         first = len(self.show_calls)
-        self.pause(reporter, "a lease that it holds will expire")
+        self.pause(reporter, why="a lease that it holds will expire")
         self.start(successor)
         self.raise_total(f"while {reporter} was paused", by=successor, at="check: pauses")
         if kills_successor:
-            self.crash(successor, "its lease will expire too")
+            self.crash(successor, why="its lease will expire too")
             self.idle(EXPIRY_S)
 
         calls_before = len(self.show_calls)
@@ -208,7 +208,7 @@ class Reporting(ScreenAudit):
         candidate = REPORTERS[0]
         for who in REPORTERS:
             if who in self.processes:
-                self.crash(who, "the next reporter will find no leader")
+                self.crash(who, why="the next reporter will find no leader")
         self.idle(EXPIRY_S)
         self.begin_repetition()
         held = self.wire.stop_at(CandidateSteps(candidate, list(self.wire.events), tried))

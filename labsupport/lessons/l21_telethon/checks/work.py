@@ -67,7 +67,7 @@ class Charging(WorkAudit):
         self.make(pledge)
         self.make(pledge)
         self.call("Make", altered(pledge, cents=pledge.cents + 1))
-        self.must_settle(pledge, "when the donor repeated it")
+        self.must_settle(pledge, when="when the donor repeated it")
         reply = self.make(pledge)
         self.must(
             reply.status == idl().Status(pledge=pledge, state=PAID),
@@ -78,7 +78,7 @@ class Charging(WorkAudit):
             at=self.responder,
         )
         self.idle(NEXT_STEP_S)
-        self.must_settle(pledge, "when the donor repeated it")
+        self.must_settle(pledge, when="when the donor repeated it")
 
     @situation("the bank loses a response", requirement=3)
     def lost_response(self) -> None:
@@ -87,7 +87,7 @@ class Charging(WorkAudit):
         pledge = self.follow_new_pledge()
         self.fail_in_turn(pledge, ["loses the response"])
         self.make(pledge)
-        self.must_settle(pledge, "after the bank lost a response")
+        self.must_settle(pledge, when="after the bank lost a response")
 
     @situation("the bank is down for three leases", requirement=3)
     def outage(self) -> None:
@@ -99,9 +99,9 @@ class Charging(WorkAudit):
         self.must_reach_bank(pledge)
         with self.in_real_time():  # A longer outage would lengthen a worker's backoff.
             self.idle(OUTAGE_S)
-            self.must_not_claim_result(pledge, self.get(pledge), "while the bank was down")
+            self.must_not_claim_result(pledge, self.get(pledge), when="while the bank was down")
             self.recover_bank()
-            self.must_settle(pledge, "after the bank had been down")
+            self.must_settle(pledge, when="after the bank had been down")
 
     @situation("the worker is killed at each step", requirement=4)
     def worker_killed(self) -> None:
@@ -114,7 +114,7 @@ class Charging(WorkAudit):
     def api_delayed(self) -> None:
         self.start("api-1", "worker-1")
         # Which steps the API takes may depend on what a worker has stored, so the API is first up to the held one.
-        self.pause("worker-1", "the API will be first")
+        self.pause("worker-1", why="the API will be first")
         for interruption in self.each_step("api-1"):
             pledge = interruption.pledge
             self.resume("worker-1")
@@ -122,7 +122,7 @@ class Charging(WorkAudit):
             if self.reply_to(interruption.call, "Make").code != StatusCode.OK:
                 self.repeat_call("Make", pledge, lambda reply: reply.code == StatusCode.OK)
             self.must_settle(pledge, interruption.after_delay, interruption)
-            self.pause("worker-1", "the API will be first")
+            self.pause("worker-1", why="the API will be first")
         self.resume("worker-1")
 
     @situation("the API is killed at each step of Make, and the donor gives up", requirement=5)
@@ -130,7 +130,7 @@ class Charging(WorkAudit):
         self.start("api-1", "worker-1")
         for interruption in self.each_step("api-1"):
             pledge = interruption.pledge
-            self.crash("api-1", "it is restarted at once, and the donor does not retry", interruption.held)
+            self.crash("api-1", why="it is restarted at once, and the donor does not retry", held=interruption.held)
             self.start("api-1")
             self.idle(NEXT_STEP_S)  # A job may have been queued although the pledge was not stored.
             replies = [self.reply_to(interruption.call, "Make")]
@@ -142,16 +142,18 @@ class Charging(WorkAudit):
             else:
                 self.wire.show(f"check: {pledge.id} is not known, so the donor makes it again")
                 self.repeat_call("Make", pledge, lambda reply: reply.code == StatusCode.OK)
-                self.must_settle(pledge, f"when the donor retried {interruption.after_kill}", interruption)
+                self.must_settle(
+                    pledge, when=f"when the donor retried {interruption.after_kill}", interruption=interruption
+                )
 
     @situation("the API is killed as soon as it has responded", requirement=5)
     def api_killed_afterwards(self) -> None:
         self.start("api-1", "worker-1")
         pledge = self.follow_new_pledge()
         self.make(pledge)
-        self.crash("api-1", "it has accepted the pledge, and is restarted at once")
+        self.crash("api-1", why="it has accepted the pledge, and is restarted at once")
         self.start("api-1")
-        self.must_settle(pledge, "after api-1 had accepted it and was killed")
+        self.must_settle(pledge, when="after api-1 had accepted it and was killed")
 
     @situation("one of two workers is killed, and stays down", requirement=6)
     def worker_replaced(self) -> None:
@@ -164,8 +166,10 @@ class Charging(WorkAudit):
         has_called = self.waits(lambda: held.reached)
         self.must(has_called, misconception="", sentence=f"neither worker called the bank for {pledge.id}")
         who = held.event.who
-        self.crash(who, "it stays down", held)
-        self.must_settle(pledge, f"after {who} was killed for good, although another worker was running", at=held.event)
+        self.crash(who, why="it stays down", held=held)
+        self.must_settle(
+            pledge, when=f"after {who} was killed for good, although another worker was running", at=held.event
+        )
 
     @situation("the charge for one pledge hangs, and two workers run", requirement=8)
     def hanging_charge(self) -> None:
@@ -185,11 +189,11 @@ class Charging(WorkAudit):
         for pledge in others:
             self.follow(pledge.id, stuck.id)
             self.must_settle(
-                pledge, f"while every charge for the repeated pledge {stuck.id} hung", at="the donor repeats"
+                pledge, when=f"while every charge for the repeated pledge {stuck.id} hung", at="the donor repeats"
             )
         self.follow(stuck.id)
         self.recover_bank()
-        self.must_settle(stuck, "after its charge had hung")
+        self.must_settle(stuck, when="after its charge had hung")
         self._must_have_deadline(stuck)
 
     def _must_have_deadline(self, pledge: Any) -> None:
@@ -230,8 +234,8 @@ class Announcing(WorkAudit):
         pledge = self.follow_new_pledge()
         self.fail_in_turn(pledge, ["down", "loses the response"])
         self.make(pledge)
-        self.must_settle(pledge, "after the bank had failed twice")
-        self.must_announce(pledge, "after the bank had failed twice")
+        self.must_settle(pledge, when="after the bank had failed twice")
+        self.must_announce(pledge, when="after the bank had failed twice")
 
     @situation("the worker is killed at each step", requirement=3)
     def worker_killed(self) -> None:
