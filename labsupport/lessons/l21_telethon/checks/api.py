@@ -165,7 +165,16 @@ class SeveralApis(ApiAudit):
             pledge = interruption.pledge
             stored = self.get(pledge)
             was_accepted = self.reply_to(interruption.call, "Make").code == StatusCode.OK
-            if was_accepted or stored.code != StatusCode.NOT_FOUND:
+            self.must(
+                stored.code == StatusCode.OK or not was_accepted,
+                misconception="",
+                sentence=f"Make accepted {pledge.id}, but Get did not find it {interruption.after_kill}",
+                expected="Make responds only when the pledge is stored",
+                got=stored,
+                at=interruption.held.event,
+                requirement=2,
+            )
+            if stored.code != StatusCode.NOT_FOUND:
                 self._must_be_whole(stored, "Get did not return the whole pledge", interruption)
             retry = self.repeat_call("Make", pledge, lambda reply: reply.code == StatusCode.OK)
             self._must_be_whole(retry, "Make did not accept the donor's retry of", interruption)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 from collections.abc import Hashable
 
 from labsupport.checks.run import situation
@@ -18,6 +19,15 @@ from labsupport.observe.wiretap import Stop
 
 EXPIRY_S = 1.2 * LEASE_S  # The lease of a killed reporter has ended after this time.
 REDELIVERY_S = 2.5 * LEASE_S  # A design whose claims expire has resumed an interrupted job after this time.
+
+
+def _counted_twice(interruptions: list[Interruption], excess: int) -> Interruption | None:
+    """Return the first of one or two repetitions whose pledges add up to `excess`, since a duplicate can come late."""
+    for size in (1, 2):
+        for group in itertools.combinations(interruptions, size):
+            if sum(one.pledge.cents for one in group) == excess:
+                return group[0]
+    return None
 
 
 class Reporting(ScreenAudit):
@@ -69,8 +79,9 @@ class Reporting(ScreenAudit):
             interruptions.append(interruption)
             self.must_settle(interruption.pledge, interruption.after_kill, interruption)
             self.waits(lambda: (self.screen.cents or 0) >= self.bank.total)
-            self._must_not_count_twice(interruptions)
             if self.screen.cents != self.bank.total:
+                self._await_fresh_total()  # The screen may have an earlier pledge twice, and not yet this one.
+                self._must_not_count_twice(interruptions)
                 self.must_show_total(interruption.after_kill, at=interruption.last_step)
         # A job that is delivered again after its claim has expired can still add its amount a second time.
         self.waits(lambda: (self.screen.cents or 0) > self.bank.total, REDELIVERY_S)
@@ -112,22 +123,23 @@ class Reporting(ScreenAudit):
 
     def _must_not_count_twice(self, interruptions: list[Interruption]) -> None:
         shown = self.screen.cents or 0
-        for interruption in interruptions:
-            pledge = interruption.pledge
-            if shown - self.bank.total == pledge.cents:
-                was_killed = interruption.held.event in self.wire.dropped
-                when = interruption.after_kill if was_killed else interruption.after_delay
-                amount = str(pledge.cents)
-                self.follow(pledge.id, amount)
-                additions = [event for event in self.wire.events if "INCR" in event.name and amount in event.words]
-                self.must(
-                    False,
-                    misconception="counted_twice",
-                    sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {when}",
-                    expected=f"a total of {self.bank.total}",
-                    got=f"a total of {shown}",
-                    at=additions[0] if additions else interruption.last_step,
-                )
+        interruption = _counted_twice(interruptions, excess=shown - self.bank.total)
+        if interruption is None:
+            return
+        pledge = interruption.pledge
+        was_killed = interruption.held.event in self.wire.dropped
+        when = interruption.after_kill if was_killed else interruption.after_delay
+        amount = str(pledge.cents)
+        self.follow(pledge.id, amount)
+        additions = [event for event in self.wire.events if "INCR" in event.name and amount in event.words]
+        self.must(
+            False,
+            misconception="counted_twice",
+            sentence=f"the {pledge.cents} cents of {pledge.id} were counted twice {when}",
+            expected=f"a total of {self.bank.total}",
+            got=f"a total of {shown}",
+            at=additions[0] if additions else interruption.last_step,
+        )
 
     @situation("a second reporter starts, and nothing fails", requirement=4)
     def one_leader(self) -> None:
