@@ -36,6 +36,7 @@ LEASE_S = 1.0
 SOON_S = 6 * LEASE_S  # The statement allows five leases, and the sixth is a margin.
 STEADY_S = 2 * LEASE_S  # Every reporter that acts as the leader calls `Show` within this time.
 MIN_USABLE_SHARE = 0.75  # A process that has had less of the real time has waited too long for a processor.
+MAX_WAITS_FOR_SERVERS = 3
 MAX_REPORTER_EXITS = 3  # A test case restarts this many reporters. More exits are a mistake in the code.
 NEXT_STEP_S = 0.4  # A process that is not waiting for anything takes its next step within this time.
 POLL_INTERVAL_S = 0.02
@@ -104,7 +105,11 @@ class Processes(Stage):
 
     def round_trip(self) -> None:
         self.queues.round_trip()
-        with redis.Redis.from_url(self.redis.url, socket_timeout=SERVERS_S) as client:
+        self._ping_redis()
+
+    def _ping_redis(self) -> None:
+        client = redis.Redis.from_url(self.redis.url, socket_timeout=SERVERS_S)
+        with client, contextlib.suppress(redis.ResponseError):  # Redis responds with BUSY to an endless script.
             client.ping()
 
     # ---------------------------------------------------------------- the parties that the check plays
@@ -219,7 +224,7 @@ class Processes(Stage):
 
     def crash(self, who: str, why: str, held: Stop | None = None) -> None:
         """Kill a process, and drop the message of it that `held` is holding back."""
-        if held:
+        if held and held.event.peer != "bank":  # A caller needs the bank's response, and could only retry.
             # A process that does not wait for this message goes on, and may report success or drop its record.
             self.processes[who].may_crash = True
             self.waits(lambda: self.processes[who].has_ended, NEXT_STEP_S)
@@ -241,23 +246,27 @@ class Processes(Stage):
 
         `Stage.happens` cannot do this, because it watches one process, and a design that polls never falls silent.
         """
+        for _ in range(MAX_WAITS_FOR_SERVERS):
+            value = self._poll(condition, limit_s)
+            # The longer waits decide verdicts, and a slow server must not be the reason.
+            if value or limit_s < STEADY_S or self._round_trip_s() < SLOW_SERVER_S:
+                return value
+        self.run.unknown("the servers responded slowly; the machine may be too busy, so run the check again")
+
+    def _poll(self, condition: Callable[[], T], limit_s: float) -> T:
         had_s: dict[str, float] = collections.defaultdict(float)  # A process that is restarted keeps its time.
-        readings_s: dict[Child, float] = {}
+        readings_s = {child: child.usable_s for child in self.processes.values()}
         for _ in self.run.polls(POLL_INTERVAL_S):
             if value := condition():
                 return value
-            self._end_if_undecoded()
-            self._supervise()
             for who, child in self.processes.items():
                 now_s = child.usable_s
-                had_s[who] += now_s - readings_s.get(child, now_s)
+                had_s[who] += now_s - readings_s.get(child, 0.0)
                 readings_s[child] = now_s
-            if any(had_s[who] < limit_s for who in self.processes.keys() - self.paused):
-                continue
-            # The longer waits decide verdicts, and a slow server must not be the reason.
-            if limit_s < STEADY_S or self._round_trip_s() < SLOW_SERVER_S:
+            self._end_if_undecoded()
+            self._supervise()
+            if all(had_s[who] >= limit_s for who in self.processes.keys() - self.paused):
                 break
-            had_s.clear()
         return condition()
 
     @contextlib.contextmanager
@@ -265,7 +274,7 @@ class Processes(Stage):
         """Turn a failure in a `with` block into *unknown* on a busy machine, where leases expire unused."""
         began_at = time.monotonic()
         began_s = {child: child.usable_s for child in self.processes.values()}
-        with self.excusing_stalls(LEASE_S / 2):
+        with self.excusing_stalls(LEASE_S / 2, self._ping_redis):
             try:
                 yield
             except Decided:
@@ -276,7 +285,7 @@ class Processes(Stage):
 
     def idle(self, duration_s: float) -> None:
         """Let every running process have this much time."""
-        self.waits(lambda: False, duration_s)
+        self._poll(lambda: False, duration_s)
 
     def _supervise(self) -> None:
         """Restart each process that a fault has ended, and fail the answer if another one has ended."""
@@ -300,8 +309,10 @@ class Processes(Stage):
     def _reject_exit(self, who: str, child: Child) -> NoReturn:
         child.wait(1)
         has_stalled = child.longest_stall_s(since=time.monotonic() - STEADY_S) > LEASE_S / 2
-        if child.failure and "RpcError" in child.failure.kind and has_stalled:
-            self.run.unknown(f"a call of {who} failed while the machine was busy, so run the check again")
+        may_have_missed_deadline = child.failure is not None and "RpcError" in child.failure.kind
+        may_have_lost_lease = any(call.who == who for call in self.show_calls)
+        if has_stalled and (may_have_missed_deadline or may_have_lost_lease):
+            self.run.unknown(f"{who} exited after the busy machine had stalled it, so run the check again")
         self.must(
             child.failure or child.exit_status,
             misconception="",
