@@ -29,6 +29,11 @@ judge = judging.judge
 
 EXERCISES = {one.id: one for lesson in catalogue.lessons() for one in lesson.exercises if one.needs_servers}
 SAMPLE = {"02.1-SayHelloInEach", "04.2-handle_request", "08.1-update", "12.1-process", "04.1", "08.1"}
+# The capstone's milestones share one reference. Each of its functions is tried in the first milestone that runs it.
+MILESTONE_OF = dict.fromkeys(["open_queue", "enqueue", "relay", "settle", "work"], "21.3") | {
+    "announce": "21.4",
+    "report": "21.5",
+}
 ERROR = "ZeroDivisionError: inserted"  # No reference names this class.
 NOW = "__import__('inspect').unwrap(__import__('time').monotonic)()"  # The answer's own clock can be ahead.
 SESSION = "__import__('os').getsid(0)"  # A forked process and a Spark executor are in the session of their child.
@@ -51,6 +56,13 @@ def functions_of(exercise):
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             found[node.name + "+" * (node.name in found)] = node
     return found
+
+
+def new_functions_of(exercise):
+    """Return the names of a reference's functions, without those that belong to another milestone."""
+    if not exercise.id.startswith("21."):
+        return list(functions_of(exercise))
+    return [name for name in functions_of(exercise) if MILESTONE_OF.get(name, "21.1") == exercise.id]
 
 
 def statements_of(node, has_branches):
@@ -146,13 +158,13 @@ def case(name, *values):
 
 
 def test_the_sample_names_existing_cases():
-    names = {f"{one.id}-{name}" for one in EXERCISES.values() for name in functions_of(one)}
+    names = {f"{one.id}-{name}" for one in EXERCISES.values() for name in new_functions_of(one)}
     assert names | EXERCISES.keys() >= SAMPLE and len(EXERCISES) >= 28
 
 
 @pytest.mark.parametrize(
     ("exercise", "name"),
-    [case(f"{one.id}-{name}", one, name) for one in EXERCISES.values() for name in functions_of(one)],
+    [case(f"{one.id}-{name}", one, name) for one in EXERCISES.values() for name in new_functions_of(one)],
 )
 def test_a_print_and_a_raise_are_shown_and_the_exception_leads_unless_the_code_catches_it(run, exercise, name):
     statements = list(statements_of(functions_of(exercise)[name], has_branches=False))
