@@ -68,7 +68,6 @@ LESSON_LIBRARIES = {
     "labsupport.lessons.l14_order_system.live_shop": "LiveShop",
     "labsupport.lessons.l14_order_system.pieces": "lead pack",
     "labsupport.lessons.l14_order_system.shop": "API_CRASHES",
-    "labsupport.lessons.l21_telethon.live_telethon": "LiveTelethon",
     "labsupport.lessons.l15_transactions.process": "run_in_process",
     "labsupport.lessons.l16_overload.prices": "GetPrice PriceQuery Price UNAVAILABLE NOT_FOUND",
     "labsupport.lessons.l16_overload.simulation": "simulate Phase",
@@ -93,6 +92,7 @@ LESSON_LIBRARIES = {
     "labsupport.lessons.l18_sharded_store.failures": "StoreFailed",
     "labsupport.lessons.l19_time.comments": "Fetch Fetched Insert Inserted",
     "labsupport.lessons.l20_replication.contract": "ViewPing GetView View Chain Command CommandResult apply_command",
+    "labsupport.lessons.l21_telethon.live_telethon": "LiveTelethon",
 }
 
 # The libraries that are not in a lesson's folder are documented with the lesson that introduces them.

@@ -72,7 +72,7 @@ def test_the_sidebar_lists_the_manual_in_order_and_the_outlines_lead_to_the_less
 def test_the_sidebar_lists_the_subpages_in_the_order_of_their_index(pages):
     titles = [link.get_text() for link in pages["docs/api.html"].select(".sidebar-tree .current-page .toctree-l2 a")]
     assert titles[:3] == ["Exercises and predictions", "Nodes and messages", "Faults"]
-    assert titles[-1] == "The library of lesson 20"
+    assert titles[-1] == "The library of lesson 21"
 
 
 def test_every_page_is_small_with_its_scripts_styles_and_images(site, pages):
