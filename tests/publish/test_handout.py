@@ -109,6 +109,7 @@ def test_no_file_of_an_edition_has_another_weeks_solution(tmp_path, seed):
     _, plan = term.read(term_file(tmp_path, weeks))
     public = lines_in(edition.given_out((), plan))
     assigned = {one for week in weeks for one in week}
+    projects = {lesson.number for lesson in catalogue.lessons() if lesson.project_file}
     assert code_lines(IDS[project]) - public
     everything = code_lines(one.id for lesson in catalogue.assignable() for one in lesson.exercises)
     order = rng.sample(range(len(weeks)), len(weeks))
@@ -117,7 +118,7 @@ def test_no_file_of_an_edition_has_another_weeks_solution(tmp_path, seed):
         ids = handout.named([f"week-{index + 1}" for index in order[:count]], plan)
         received = lines_in(edition.given_out((), dataclasses.replace(plan, solutions=ids)))
         closed = {one for index in order[:count] for one in weeks[index]}
-        open_projects = {one[:2] for one in assigned - closed} & {"17", "18"}
+        open_projects = {one[:2] for one in assigned - closed} & projects
         expected = code_lines(one for one in closed if one[:2] not in open_projects)
         assert (received & everything) - public == expected - public
 
