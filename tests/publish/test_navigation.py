@@ -211,11 +211,12 @@ def test_rerouting_removes_our_previews_and_keeps_what_an_instructor_added():
     lessons = [*catalogue.lessons()[1:], catalogue.TOUR[-1]]
     endings = [sources(edition.ROOT / edition.file_of(one))["next"] for one in lessons]
     assert [one for one in directions.PREVIEWS if one not in "".join(endings)] == []
+    # What is said of these lessons holds on any route.
+    related = {"14": ["21"], "20": ["10"], catalogue.TOUR[-1].number: ["21"]}
     for lesson, ending in zip(lessons, endings, strict=True):
         text = rerouted(lesson, "next", f"{ending} {added}")
         assert added in text
-        related = {"14": ["21"], "20": ["10"]}.get(lesson.number, [])  # What is said of these holds on any route.
-        assert re.findall(r"(\d\d)_\w+\.ipynb", text) == [*related, "00"]
+        assert re.findall(r"(\d\d)_\w+\.ipynb", text) == [*related.get(lesson.number, []), "00"]
         assert not re.search(r"If you came|last notebook", text)
 
 
