@@ -37,6 +37,11 @@ PREVIEWS = (
     "This is the last notebook. If you came from lesson 14,"
     " [15 · Distributed transactions and sagas](15_transactions.ipynb) begins Part II.",
 )
+# Learners' notebooks of release 3.0.0 have these, and the recorded digests of its cells are without them.
+FORMER_PREVIEWS = (
+    " this is the last lesson. If you came here from lesson 09, continue with",
+    ", in which the replicas choose their leader without a view service",
+)
 END = "You have reached the end of this edition's lessons."
 PREPARED = "If this notebook was your preparation for class, continue with {link}."
 HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labsupport pack {work}` in a terminal."
@@ -45,7 +50,7 @@ HAND_IN = "To hand in your answers, save the notebooks, and run `python3 -m labs
 def in_any_edition(markdown: str) -> str:
     """Return a cell's text without the links and the directions that an edition may add, remove or reword."""
     text = markdown
-    for passage in (*PREVIEWS, END, " of the full course", " (full course)"):
+    for passage in (*PREVIEWS, *FORMER_PREVIEWS, END, " of the full course", " (full course)"):
         text = text.replace(passage, "")
     for line in _added_lines():
         text = line.sub("", text)
