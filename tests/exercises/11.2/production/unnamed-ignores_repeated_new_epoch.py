@@ -126,6 +126,8 @@ class Zab(Broadcast):
 
         # The log is committed only after synchronization has stored it on a quorum.
         await self.call_quorum(NewLeader(epoch, most_recent.log), ctx)
+        if self.accepted_epoch != epoch:
+            return  # A later recovery has overtaken this one.
         self.leader_epoch = epoch
         self.commit_index = len(most_recent.log)
         for peer in ctx.peers:
