@@ -411,7 +411,8 @@ class BankStage(GrpcStage):
         self.story()
         request = self.request(account=LOCKSTEP_ACCOUNT)
         self.wire.note("check: the next two calls start together, and take turns after each line")
-        self.must_apply_once(request, [self.start_call("Deposit", request) for _ in range(2)])
+        calls = [self.start_call("Deposit", request) for _ in range(2)]
+        self.must_apply_once(request, calls, if_repeated="two_copies_at_once")
 
     def hold_deposit(self, request: Any) -> tuple[Call, Stop]:
         """Start a deposit, and block it in the ledger."""
@@ -435,7 +436,7 @@ class BankStage(GrpcStage):
         other_call = self.start_beside(other)
         duplicates = [self.start_beside(request) for _ in range(2)]
         held.release()
-        self.must_apply_once(request, [first, *duplicates])
+        self.must_apply_once(request, [first, *duplicates], if_repeated="two_copies_at_once")
         self.must_apply_once(other, [other_call])
 
     def overtake_abandoned_deposit(self, abandoned: Any, following: Any) -> None:
@@ -448,15 +449,18 @@ class BankStage(GrpcStage):
         self.wait_for_handler(first)
         self.must_apply_once(following, [self.finish(call), self.call("Deposit", following)])
 
-    def must_apply_once(self, request: Any, calls: list[Call]) -> None:
-        """Require that these calls, which all send `request` for a new account, apply it once and get its response."""
+    def must_apply_once(self, request: Any, calls: list[Call], if_repeated: str = "") -> None:
+        """Require that these calls, which all send `request` for a new account, apply it once and get its response.
+
+        `if_repeated` is the misconception of a bank that applies it more than once.
+        """
         calls = [call for call in calls if self.finish(call).status not in RETRYABLE]
         if not calls:
             calls = [self.call("Deposit", request)]
         entries = [entry for entry in self.calls_of("add") if entry == (request.account, request.amount)]
         self.must(
             len(entries) == 1,
-            misconception="",
+            misconception=if_repeated if entries else "",
             sentence=f"deposit {request.number} of {request.client} overlapped other calls, and was not applied once",
             expected="1 ledger entry",
             got=len(entries),
