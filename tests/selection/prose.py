@@ -82,6 +82,7 @@ def rewording_of(name: str, ref: str, root: Path = ROOT) -> Rewording | None:
 def _prose_and_rest(data: bytes) -> tuple[dict[str, str], dict]:
     """Split a notebook into the text of its Markdown cells, and all that a running test could depend on."""
     notebook = json.loads(data)
+    notebook.setdefault("metadata", {}).pop("language_info", None)  # Jupyter rewrites this whenever it saves.
     prose = {}
     for cell in notebook["cells"]:
         if cell["cell_type"] == "markdown":

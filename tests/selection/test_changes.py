@@ -183,6 +183,8 @@ READERS = {
     ("old", "new", "names", "is_reworded"),
     [
         ("once", "twice", [], True),
+        ('"cells"', '"metadata": {"language_info": {"version": "3.11.7"}}, "cells"', [], True),
+        ('"cells"', '"metadata": {"kernelspec": {"name": "other"}}, "cells"', [NOTEBOOK], False),
         ("each loaf", "every loaf", ["labsupport/wording.py"], True),
         ("Preheat", "Heat", ["tests/test_advice.py"], True),
         ("heat(200)", "heat(180)", [NOTEBOOK], False),
