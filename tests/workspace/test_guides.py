@@ -152,9 +152,13 @@ def test_a_contributor_releases_an_edit_and_tries_an_answer(tmp_path):
     course = given.copy_course(tmp_path / "clone")
     git(course, "init", "--initial-branch", "main")
     commit(course, {})
-    edit(course / "solutions" / FIRST, smallest="A new paragraph.")
+    # An edit of prose alone would run no notebook, and one that removes words would select each file that has them.
+    before = sources(course / "solutions" / FIRST)
+    edited = {"smallest": before["smallest"] + "\n\nA new paragraph.", "setup": before["setup"] + "\nprint('Ready')"}
+    edit(course / "solutions" / FIRST, **edited)
     run(release, course)
-    assert sources(course / LESSON)["smallest"] == "A new paragraph."
+    released = sources(course / LESSON)
+    assert released["smallest"].endswith("A new paragraph.") and released["setup"] == edited["setup"]
     run(record, course)
     # Of the tests that the edit selects, one runs: that of the edited lesson, and of no other.
     tested = run([*test, "-n", "0", "-k", "test_a_lesson_runs_as_it_is_given_out"], course)
