@@ -207,7 +207,7 @@ def test_a_newcomer_starts_on_the_tour_follows_its_map_and_returns_to_the_next_s
         learner.run()
         card = page.locator(".lab-card:visible", has_text="you are here")
         learner.sees(step, card)
-        learner.scroll_to("next").get_by_role("link").click()
+        learner.scroll_to("next").locator("p", has_text="Next:").get_by_role("link").first.click()
 
     computer = Computer(tmp_path, NO_TIMED_SAVES)
     learner = Learner(page, "tour")

@@ -8,7 +8,8 @@ import telethon_pb2_grpc as rpc
 
 
 class Pledges(rpc.PledgesServicer):
-    statuses = {}
+    def __init__(self):
+        self.statuses = {}
 
     def Make(self, request, context):
         if not request.id or not request.donor or request.cents < 1:
