@@ -101,13 +101,15 @@ class ScreenAudit(Audit):
     def must_not_have_fallen(self, first: int, former_leader: str, when: str) -> None:
         """Require that no reporter has lowered another's total since the call of `Show` with the index `first`."""
         accepted = [call for call in self.show_calls[first:] if call.is_accepted]
+        old_total = max((call.cents for call in self.show_calls[:first] if call.is_accepted), default=0)
         for before, after in itertools.pairwise(accepted):
-            is_former_leader = after.who == former_leader
+            # A still lower total is not one that the former leader has kept, but one that it has computed wrongly.
+            sends_old_total = after.who == former_leader and after.cents >= old_total
             self.must(
                 after.cents >= before.cents or after.who == before.who,
                 misconception={
-                    "same_token": is_former_leader and after.token == before.token,
-                    "token_newer_than_total": is_former_leader,
+                    "same_token": sends_old_total and after.token == before.token,
+                    "token_newer_than_total": sends_old_total,
                 },
                 sentence=f"the total on the screen fell from {before.cents} to {after.cents} {when}",
                 expected=f"no lower total with a token of {before.token} or more",

@@ -4,7 +4,7 @@ from tests.lessons.edited_solution import edited_answer
 
 edited_answer(
     globals(),
-    "exercises/21/right/blind_jetstream.py",
+    "exercises/21.3/right/blind_jetstream.py",
     (
         "token = revision = await",
         "token = await",

@@ -1,4 +1,7 @@
-"""Model-written from the notebook alone: everything is in JetStream, whose key-value bucket is also the queue."""
+"""Model-written from the notebook alone: everything is in JetStream, whose key-value bucket is also the queue.
+
+Its reporter is not right for 21.5: nats-py's `keys()` now and then finds no key in a full bucket, and it then shows 0.
+"""
 
 import asyncio
 
