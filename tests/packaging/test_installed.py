@@ -219,10 +219,11 @@ def test_the_wheel_registers_the_plugin_once_even_if_a_conftest_names_it(from_wh
 @pytest.mark.long
 def test_the_example_programs_pass_their_tests_in_a_working_folder(scratch, dist, tmp_path):
     installation = install(scratch, "examples", *dist.glob("*.whl"))
-    uv("pip", "install", "--python", installation.path, "kazoo", cwd=scratch)
+    clients = ["celery", "confluent-kafka", "kazoo", "psycopg[binary]"]
+    uv("pip", "install", "--python", installation.path, *clients, cwd=scratch)
     installation.run("labsupport", "init", "work", cwd=tmp_path)
     arguments = ["-m", "pytest", "lessons/examples", f"--basetemp={tmp_path / 'runs'}"]
-    assert "5 passed" in installation.run("python", *arguments, cwd=tmp_path / "work", PATH=os.environ["PATH"])
+    assert "9 passed" in installation.run("python", *arguments, cwd=tmp_path / "work", PATH=os.environ["PATH"])
 
 
 def test_an_answer_that_imports_libraries_gets_full_marks_and_sees_no_private_file(installed, tmp_path, repository):
