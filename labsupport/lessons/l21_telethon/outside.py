@@ -24,6 +24,8 @@ from labsupport.processes.loop import LoopThread
 PENDING, PAID, DECLINED = 1, 2, 3  # These are the values of the enum `State` in telethon.proto.
 STATE_NAMES = {PENDING: "PENDING", PAID: "PAID", DECLINED: "DECLINED"}
 PAID_SUBJECT = "telethon.paid"
+DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
+BAD_CARD = "Mallory"  # The bank declines the pledges of this donor.
 MAX_CONCURRENT_CALLS = 32
 NATS_TIMEOUT_S = 30
 # A restarted API must be reached at once, so no call inherits another's reconnection backoff.
@@ -68,12 +70,10 @@ class Bank:
     """The bank's records.
 
     Attributes:
-        bad_cards: The donors whose pledges are declined.
         charges: The requests for which money was taken, in order.
     """
 
     def __init__(self) -> None:
-        self.bad_cards: set[str] = set()
         self.charges: list[Any] = []
         self._results: dict[str, bool] = {}
         self._lock = threading.Lock()
@@ -83,7 +83,7 @@ class Bank:
         with self._lock:
             if request.idempotency_key in self._results:
                 return self._results[request.idempotency_key]
-            is_approved = request.pledge.donor not in self.bad_cards
+            is_approved = request.pledge.donor != BAD_CARD
             if request.idempotency_key:
                 self._results[request.idempotency_key] = is_approved
             if is_approved:

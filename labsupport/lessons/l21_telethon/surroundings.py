@@ -17,13 +17,11 @@ import grpc
 from google.protobuf.message import DecodeError
 
 from labsupport.lessons.l21_telethon import outside
-from labsupport.lessons.l21_telethon.outside import Reply, idl
+from labsupport.lessons.l21_telethon.outside import BAD_CARD, DONORS, Reply, idl
 
 LEASE_S = 2.0  # This is longer than the check's lease, so that a reader can follow a takeover.
 MAKE_TIMEOUT_S = 5.0
 MAX_CENTS = 9  # A chart has room only for a short total.
-DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
-BAD_CARD = "Mallory"
 BAD_CARD_INTERVAL = 7  # One in this many pledges is declined.
 
 
@@ -41,7 +39,6 @@ class Surroundings:
 
     def __init__(self, resources: contextlib.ExitStack, nats_url: str, report: Callable[[str, str], None]) -> None:
         self.bank = outside.Bank()
-        self.bank.bad_cards.add(BAD_CARD)
         self.bank_delay_s: Callable[[], float] = lambda: 0.0
         self.screen = outside.Screen()
         self.accepted: set[str] = set()

@@ -10,10 +10,19 @@ from typing import Any
 from google.protobuf.message import DecodeError
 
 from labsupport.lessons.l21_telethon.checks import focus
-from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD, Donors
+from labsupport.lessons.l21_telethon.checks.donors import Donors
 from labsupport.lessons.l21_telethon.checks.fault_points import PledgeSteps
 from labsupport.lessons.l21_telethon.checks.processes import NEXT_STEP_S
-from labsupport.lessons.l21_telethon.outside import DECLINED, PAID, PAID_SUBJECT, STATE_NAMES, Reply, brief, idl
+from labsupport.lessons.l21_telethon.outside import (
+    BAD_CARD,
+    DECLINED,
+    PAID,
+    PAID_SUBJECT,
+    STATE_NAMES,
+    Reply,
+    brief,
+    idl,
+)
 from labsupport.observe.record.scene import Proof
 from labsupport.observe.wiretap import Stop, WireEvent
 from labsupport.observe.wiretap.tap import MAX_FAULT_POINTS

@@ -14,12 +14,10 @@ from labsupport.checks.rpc import beside
 from labsupport.checks.run import Cited, Named, Run
 from labsupport.lessons.l21_telethon.checks import focus
 from labsupport.lessons.l21_telethon.checks.processes import Processes
-from labsupport.lessons.l21_telethon.outside import Reply, brief, call_api, idl
+from labsupport.lessons.l21_telethon.outside import DONORS, Reply, brief, call_api, idl
 from labsupport.observe.child import Child, ChildEnded
 from labsupport.observe.wiretap import Caption, WireEvent
 
-DONORS = ("Ada", "Barbara", "Edsger", "Frances", "Grace", "Leslie")
-BAD_CARD = "Mallory"
 RETRY_INTERVAL_S = 0.1
 
 
@@ -36,10 +34,6 @@ class Donors(Processes):
         self.pledges: dict[str, Any] = {}
         self.bystanders: tuple[str, ...] = ()
         self._last_called = "api-1"
-
-    def begin(self) -> None:
-        super().begin()
-        self.bank.bad_cards.add(BAD_CARD)
 
     def __exit__(self, *error: Any) -> None:
         super().__exit__(*error)

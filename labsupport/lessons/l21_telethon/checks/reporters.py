@@ -19,10 +19,6 @@ def other_than(reporter: str) -> str:
 class ScreenAudit(Audit):
     """A check that knows the right total, and which reporter leads."""
 
-    @property
-    def accepted(self) -> list[ShowCall]:
-        return [call for call in self.show_calls if call.is_accepted]
-
     def leader(self) -> str:
         """Return the reporter whose total is on the screen."""
         return next((call.who for call in reversed(self.show_calls) if call.is_accepted), "")

@@ -9,12 +9,12 @@ from collections.abc import Hashable
 from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Interruption
-from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
 from labsupport.lessons.l21_telethon.checks.fault_points import CHARGING_WORKER, CandidateSteps, LeaderSteps
 from labsupport.lessons.l21_telethon.checks.focus import SCREEN
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, STEADY_S
 from labsupport.lessons.l21_telethon.checks.production import ServerFaults
 from labsupport.lessons.l21_telethon.checks.reporters import REPORTERS, ScreenAudit, other_than
+from labsupport.lessons.l21_telethon.outside import BAD_CARD
 from labsupport.observe.wiretap import Stop
 
 EXPIRY_S = 1.2 * LEASE_S  # The lease of a killed reporter has ended after this time.

@@ -11,9 +11,8 @@ from labsupport.checks.run import situation
 from labsupport.checks.stage import starts_lane
 from labsupport.lessons.l21_telethon.checks.api import altered
 from labsupport.lessons.l21_telethon.checks.audit import WITHOUT_FAULTS, Audit
-from labsupport.lessons.l21_telethon.checks.donors import BAD_CARD
 from labsupport.lessons.l21_telethon.checks.processes import LEASE_S, NEXT_STEP_S, BankFault
-from labsupport.lessons.l21_telethon.outside import PAID, idl
+from labsupport.lessons.l21_telethon.outside import BAD_CARD, PAID, idl
 
 OUTAGE_S = 3 * LEASE_S
 PLEDGES_BEHIND_A_HANGING_ONE = 4
