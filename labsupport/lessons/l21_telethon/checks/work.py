@@ -167,7 +167,7 @@ class Charging(WorkAudit):
         who = held.event.who
         self.crash(who, why="it stays down", held=held)
         self.must_settle(
-            pledge, when=f"after {who} was killed for good, although another worker was running", at=held.event
+            pledge, when=f"after {who} was killed and not restarted, although another worker was running", at=held.event
         )
 
     @situation("the charge for one pledge hangs, and two workers run", requirement=8)
